@@ -2,7 +2,8 @@
 
 A sample is one result of a periodic check, such as a user's probe. A mark (`timed_writes`) is a config that the monitor
 wrote at a known time; the lost marks determine the RPO. A `Span` is a finished phase of a recovery, named by `what`.
-`required_responses` maps each probe to the number of nodes that must answer it for a combined sample to pass.
+`required_responses` maps each probe to the number of nodes that must answer it; it is empty if there are no probes.
+`combine_samples` merges the samples of all probes and nodes into one series, which passes while those numbers are met.
 """
 
 import math
@@ -40,8 +41,8 @@ def measure_costs(
     """Return the recovery time and point, the outages during the backups, and the size of the last backup."""
     if recovery.spans:
         trace.emit_timing(message("recovery after the restore"), recovery.spans)
-    unfinished_phases = recovery.problems.keys()
-    is_unfinished = bool(_RTO_PHASES & unfinished_phases) or math.isinf(recovery.data_restored_at)
+    is_data_missing = math.isinf(recovery.data_restored_at)  # infinite until the data is back
+    is_unfinished = is_data_missing or any(phase in _RTO_PHASES for phase in recovery.problems)
     rto = _measure_rto(monitor, recovery, required_responses)
     at_risk_count, lost_count, rpo = _measure_data_loss(monitor, backups[-1], disaster_started_at, restored_marks)
     node_backups = backups[-1].machine_backups.values()
@@ -103,6 +104,7 @@ def last_recovery_time(samples: Sequence[Sample]) -> float:
 
 
 def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Outage:
+    """Measure the total and the longest time for which the samples failed within the (start, end) windows."""
     periods = [period for since, until in windows for period in find_outages(samples, since, until)]
     lengths = [end - began for began, end in periods]
     last_passed_at = max((sample.at for sample in samples if sample.passed), default=-math.inf)
@@ -122,17 +124,17 @@ def _measure_service_outage(samples: Samples, probes: Collection[str], windows: 
         periods += availability.service_outages(samples, probe, since, until)
     total = sum(end - began for began, end in availability.merge_periods(periods))
     longest = max((end - began for began, end in periods), default=0.0)
-    combined = combine_samples(samples, required_responses=dict.fromkeys(probes, 1))
-    return Outage(round(total, 1), round(longest, 1), ended=not combined or combined[-1].passed)
+    any_node_samples = combine_samples(samples, required_responses=dict.fromkeys(probes, 1))  # one answer is enough
+    return Outage(round(total, 1), round(longest, 1), ended=not any_node_samples or any_node_samples[-1].passed)
 
 
 def find_missed_targets(costs: Costs, targets: Targets) -> Iterator[Reason]:
     for name, measurement in measurements_by_target(costs).items():
-        target = getattr(targets, name)
+        limit = getattr(targets, name)  # the seconds that drill.yaml allows, if it sets this target
         value = measurement.formatted
-        if target is not None and measurement.seconds > target:
+        if limit is not None and measurement.seconds > limit:
             text = message(
-                "{target} is {seconds}; the target is {wanted:g} s", target=name, seconds=value, wanted=target
+                "{target} is {seconds}; the target is {wanted:g} s", target=name, seconds=value, wanted=limit
             )
             if name == "service_outage":
                 text = message("{missed} (this target also counts degraded service)", missed=text)
@@ -142,7 +144,7 @@ def find_missed_targets(costs: Costs, targets: Targets) -> Iterator[Reason]:
 def find_undecided_targets(costs: Costs, targets: Targets) -> Iterator[Message]:
     """Yield a message for each target whose measurement is missing, or only a lower bound."""
     measurements = measurements_by_target(costs)
-    for name in (name for name, target in targets if target is not None):
+    for name in (name for name, limit in targets if limit is not None):
         measurement = measurements.get(name)
         if measurement is None:
             yield message("{target} was not measured", target=name)
@@ -176,9 +178,10 @@ def time_recovery_phases(
         else:
             end_by_phase[span.what] = _find_phase_end(span, samples_by_phase.get(span.what, ()), started_at)
     # Nodes cannot be ready before there is a leader, although one response can show both.
-    ready_phase = message("nodes ready")
+    ready_phase = message("nodes ready")  # a message equals its English text
     if ready_phase in end_by_phase:
-        end_by_phase[ready_phase] = max(end_by_phase[ready_phase], end_by_phase.get(message("leader"), started_at))
+        leader_elected_at = end_by_phase.get(message("leader"), started_at)
+        end_by_phase[ready_phase] = max(end_by_phase[ready_phase], leader_elected_at)
     phases: list[Span] = []  # each begins when the previous one ends
     for name in sorted(end_by_phase, key=lambda name: end_by_phase[name]):
         phases.append(Span(name, began=phases[-1].ended if phases else started_at, ended=end_by_phase[name]))
@@ -197,9 +200,9 @@ def _find_phase_end(confirmed: Span, all_samples: Sequence[Sample], started_at: 
 def _find_tasks_running_time(
     samples: Sequence[tuple[float, frozenset[str]]], started_at: float, confirmed_at: float
 ) -> float:
-    """Return when the tasks that ran at `confirmed_at` first ran together. A sample is (time, task ids)."""
-    final_task_ids = next((running_ids for at, running_ids in samples if at >= confirmed_at), None)
+    """Return when all the recovered tasks first ran, or else `confirmed_at`. A sample is (time, running task ids)."""
+    recovered_ids = next((running_ids for at, running_ids in samples if at >= confirmed_at), None)
     for at, running_ids in samples:
-        if final_task_ids and started_at <= at < confirmed_at and final_task_ids <= running_ids:
+        if recovered_ids and started_at <= at < confirmed_at and recovered_ids.issubset(running_ids):
             return at
     return confirmed_at

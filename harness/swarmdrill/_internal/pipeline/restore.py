@@ -1,4 +1,8 @@
-"""Run the user's restore, after a disaster or as a rollback, and compare the result with the baseline."""
+"""Run the user's restore, after a disaster or as a rollback, and compare the result with the baseline.
+
+A timed write is a config that the monitor created at a known time; the lost ones show how much a restore has lost.
+The journal collects the drill's findings and checkpoints. A checkpoint is an observation with its baseline and checks.
+"""
 
 import time
 from collections.abc import Collection, Mapping, Sequence
@@ -34,7 +38,7 @@ class RestorePoint:
 
     state: ClusterState  # without the `ignored_fields`
     secret_digests: Mapping[str, str]  # of the readable secrets
-    timed_write_names: Sequence[str]  # timed writes: configs that the monitor created at known times before the backup
+    timed_write_names: Sequence[str]  # of those that were made before the backup
     node_ids: Mapping[str, str]
     newest_log_position: tuple[int, int]  # the Raft log's last term and index before the disaster
     required_responses: Mapping[str, int]  # the number of nodes that must answer each probe
@@ -80,8 +84,8 @@ def run_restore(
     """Restore the last backup and check the result against the restore point.
 
     `disaster` is None for a rollback. `reported_keys` identify failures that are known, and not waited for again.
-    `managers_run_newer_state` means that managers still have the state from after the backup. That adds two checks:
-    the order of their restarts, and that each one started on an older Raft log.
+    `managers_run_newer_state` means that managers still have the state from after the backup, which could win over the
+    restored one. That adds two checks: the order of their restarts, and that each started on an older Raft log.
     """
     context = deployment.context
     baseline = _prepare_restore(deployment, restore_point, disaster)
@@ -89,7 +93,7 @@ def run_restore(
     earlier_finding_count = len(journal.findings)
     impact = assess_state_impact(deployment, disaster, baseline)  # what the disaster did to the swarm's state
     raft_starts = RaftStarts.from_current_logs(cluster)  # tracks the Raft log position of each later engine start
-    # A Python procedure may check, as the built-in one does, that the managers hold nothing newer than its backup.
+    # A Python procedure may check that the managers hold nothing newer than its backup, which a timed write would be.
     writes_paused = context.monitor.pause_writes() if context.request.python_procedure else nullcontext()
     with writes_paused, trace.phase("restore"):
         times = RecoveryTimes(time.time())  # `times.began` is the start of the restore
@@ -105,7 +109,7 @@ def run_restore(
         observer.read_unrestored_managers = partial(raft_starts.unrestored_managers, restore_point.newest_log_position)
     with trace.phase("check the restored swarm"):
         record_times = partial(times.record, baseline)  # records when each part of the swarm has recovered
-        checkpoint = check_recovery(  # waits for the checks; the checkpoint has their last observation
+        checkpoint = check_recovery(  # waits until the checks pass or time out
             context, message("restore"), observer, baseline, on_observation=record_times, reported_keys=reported_keys
         )
     observed = checkpoint.observation
@@ -125,10 +129,10 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     with trace.phase("copy the backup back to the nodes"):
         context.journal.assumptions += prepare_machines_for_restore(context)
     unsettled_note = wait_until_settled(context.cluster, deployment.baseline) if disaster else None
-    if unsettled_note:
+    if unsettled_note:  # the swarm was still reacting to the disaster
         context.step_runner.add_remark(unsettled_note)
     data_baseline = context.data_tracker.before_restore(context.roles)
-    if any(data_baseline.destroyed_copies(store) for store in data_baseline.stores):  # a volume or bind mount is lost
+    if any(data_baseline.destroyed_copies(store) for store in data_baseline.stores):  # a store: a volume or bind mount
         # A probe that fails while the data is gone depends on that data, so it can show that the data is back.
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
         data_baseline = replace(data_baseline, probes=failing)

@@ -1,6 +1,7 @@
 """Collect the files of state directories from anywhere in a backup, within a memory limit.
 
-A state directory is a copy of a node's /var/lib/docker/swarm. Its root is its path inside the backup.
+A state directory is a copy of a node's /var/lib/docker/swarm. Its root is its path inside the backup. Of a WAL segment
+(a file of the Raft log) and of the task database, only the part that the inspection needs is kept in memory.
 """
 
 import hashlib
@@ -24,7 +25,7 @@ _STATE_FILE = re.compile(
     r"|raft(?:/[^/]+/(?:[0-9a-f]{16}-[0-9a-f]{16}\.(?:wal|snap)|[^/]+\.tmp))?)",  # raft/FOLDER/HEX-HEX.wal
     re.DOTALL,
 )
-# One file that matches this identifies a state directory. Other names can occur by chance, so two are required.
+# One such file identifies a state directory. Other names, like `state.json`, can occur by chance, so two are required.
 _DISTINCTIVE_STATE_FILE = re.compile(r"raft/.*(?<!\.tmp)|certificates/.*", re.DOTALL)
 _MIN_TOP_LEVEL_NAMES = 2
 # Memory limits: for one state directory of a large swarm, and for a whole backup.
@@ -68,7 +69,7 @@ class StateFileCollector:
         self._budget = budget
         self._states_by_root: dict[str, StateFiles] = {}
         self._special_files: dict[str, dict[str, Message]] = {}  # errors for links and devices, by root and path
-        self._bytes_by_prefix = Counter[str]()  # held in memory
+        self._bytes_by_prefix = Counter[str]()  # the memory used for each state directory
 
     def with_shared_budget(self, archive: archives.Archive) -> "StateFileCollector":
         return StateFileCollector(archive, self._budget)
@@ -122,7 +123,7 @@ class StateFileCollector:
 
     def _register_directory(self, file: _StatePath, modified_at: float) -> StateFiles:
         """Return the state directory of a file, after adding it if new and updating its modification time."""
-        state = self._states_by_root.setdefault(file.root, StateFiles(name=""))
+        state = self._states_by_root.setdefault(file.root, StateFiles(name=""))  # `state_directories` names it
         if 0 <= modified_at < _MAX_UNIX_TIME:
             state.modified_at = max(state.modified_at, datetime.fromtimestamp(modified_at, UTC))
         return state
@@ -132,7 +133,7 @@ class StateFileCollector:
         if path.endswith(".wal"):
             state.contents[path] = self._read_segment(file, stream)
         elif path.endswith(".db"):
-            # Keep only the meta pages of the task database. The rest only counts towards its size and digest.
+            # Keep only the header (bbolt's meta pages) of tasks.db. The rest counts towards its size and digest.
             state.contents[path] = stream.read(bolt.META_PAGES_BYTES)
             digest, size = hashlib.sha256(state.contents[path]), len(state.contents[path])
             while chunk := stream.read(_CHUNK_BYTES):
@@ -147,15 +148,15 @@ class StateFileCollector:
             state.contents[path] = bytes(content)
 
     def _read_segment(self, file: _StatePath, stream: BinaryIO) -> bytes:
-        """Read a file of the Raft log (WAL): length-prefixed records, then preallocated zeros, which are dropped."""
+        """Read a WAL segment: length-prefixed records, then preallocated zeros, which are dropped."""
         content = bytearray()
         records_end = 0  # the offset at which the last record ends; beyond `content` while that record is incomplete
         skipped_zeros = 0  # zero bytes after the records; they are stored only if other data follows them
         while len(content) + skipped_zeros < _MAX_SEGMENT_BYTES:
-            # All records have been read once `content` includes the length field after the last one, which is zero.
+            # A length field of zero ends the records. Once `content` includes that field, all records have been read.
             is_past_records = bool(content) and records_end + LENGTH_BYTES <= len(content)
-            growing_size = min(max(_CHUNK_BYTES, len(content)), _MAX_READ_BYTES)  # doubles `content` with each read
-            chunk = stream.read(_CHUNK_BYTES if is_past_records else growing_size)
+            doubling_size = min(max(_CHUNK_BYTES, len(content)), _MAX_READ_BYTES)  # so a long log takes few reads
+            chunk = stream.read(_CHUNK_BYTES if is_past_records else doubling_size)
             if not chunk:
                 break
             if is_past_records and chunk == bytes(len(chunk)):  # only zeros
@@ -165,10 +166,10 @@ class StateFileCollector:
             content += bytes(skipped_zeros) + chunk
             skipped_zeros = 0
             records_end = end_of_records(content, records_end)
-        # Keep only the eight zero bytes that mark the end of the records, and refund the rest to the budget.
         if not content[records_end:].strip(b"\0"):  # only zeros follow the records
-            self._charge_budget(file, -len(content[records_end + LENGTH_BYTES :]))
-            del content[records_end + LENGTH_BYTES :]
+            padding_start = records_end + LENGTH_BYTES  # keep the zero length field, and refund the rest
+            self._charge_budget(file, -len(content[padding_start:]))
+            del content[padding_start:]
         return bytes(content)
 
     def _charge_budget(self, file: _StatePath, size: int) -> None:
@@ -208,4 +209,4 @@ def _is_state_directory(paths: Sequence[str]) -> bool:
 
 
 def _is_within(path: str, folder: str) -> bool:
-    return path != folder and (not folder or path.startswith(f"{folder}/"))
+    return path != folder and (not folder or path.startswith(f"{folder}/"))  # "" is the top of the backup

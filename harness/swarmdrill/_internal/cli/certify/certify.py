@@ -97,7 +97,7 @@ def _run_drills(arguments: argparse.Namespace, settings: Settings) -> ExitStatus
         jobs = [_batch_job(path, drills[path], with_drill_options(drills[path], arguments), settings) for path in paths]
         return batches.run(jobs, settings)
     drill = drills[paths[0]]
-    return _certify(drill, with_drill_options(drill, arguments))
+    return _certify(drill, with_drill_options(drill, arguments))  # a drill file can set command-line options too
 
 
 def _load_drill(path: str, arguments: argparse.Namespace) -> LoadedDrill:
@@ -127,9 +127,9 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
     drill.require_files()
     job_settings = _job_settings(drill, arguments)
     disasters = _select_disasters(arguments, drill)
-    words_after_command = batches.strip_options(arguments.command_line)[1:]
+    words_after_command = batches.strip_options(arguments.command_line)[1:]  # without --shard and the like
     options = [word for word in words_after_command if word not in arguments.drills]  # without the drill files
-    title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
+    title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")  # shop/drill.yaml is "shop"
     # The fingerprint identifies the request. It uses a custom engine's name, which changes with its files' content.
     custom_engine = with_custom_engine(settings, arguments).engine if arguments.engine_from else arguments.engine_from
     fingerprint = batches.fingerprint_request(
@@ -145,7 +145,7 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
 def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) -> ExitStatus:
     """Check each drill, and leave the reports alone. Raises UsageProblem with the problems of all of them."""
     all_problems = Preflight()  # only collects the problems of all the files
-    drills, checks_by_file = {}, {}
+    drills, preflight_by_file = {}, {}
     for path in paths:
         with all_problems.collect_problems():
             drill = drills[path] = _load_drill(path, arguments)
@@ -153,14 +153,14 @@ def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) 
             settings = _job_settings(drill, options)
             if drill.drill.lab.engine_from:
                 settings = with_custom_engine(settings, options)
-            checks, _procedure_paths = _run_preflight(drill, options, settings)
-            checks_by_file[path] = checks
+            preflight, _procedure_paths = _run_preflight(drill, options, settings)
+            preflight_by_file[path] = preflight
             heading = message("✓ {file}: no problems found", file=path)
-            print(*map(languages.localized, [heading, *output.substitution_lines(checks.substitutions)]), sep="\n  ")
+            print(*map(languages.localized, [heading, *output.substitution_lines(preflight.substitutions)]), sep="\n  ")
     with all_problems.collect_problems():
         _require_unique_names(drills)
     all_problems.raise_if_problems()
-    command_result.publish(summarize_checks(checks_by_file))
+    command_result.publish(summarize_checks(preflight_by_file))
     return ExitStatus.GOOD
 
 
@@ -169,49 +169,50 @@ def _run_preflight(
 ) -> tuple[Preflight, Mapping[str, Path]]:
     """Return the offline checks' result and the Python procedure's files. Raises UsageProblem with all errors."""
     stand_in = getattr(arguments, "stand_in", False)  # a stand-in replaces a service whose image is not available
-    checks = check_drill(
+    preflight = check_drill(
         drill, settings, process_environment(), host_mode_ports=arguments.publish_as_host, use_stand_ins=stand_in
     )
-    checks.problems += find_unknown_step_nodes(drill, settings)
-    checks.problems += accept_rules.find_accept_errors(drill, checks.stacks)
-    with checks.collect_problems():
+    preflight.problems += find_unknown_step_nodes(drill, settings)
+    preflight.problems += accept_rules.find_accept_errors(drill, preflight.stacks)
+    with preflight.collect_problems():
         select_faults(arguments, drill.drill)  # raises for an invalid --fault
-    with checks.collect_problems():
+    with preflight.collect_problems():
         releases.find_release(settings.engine)  # raises for an unknown version
         requested_engine = read_requested_settings(drill, arguments).engine
         # Substitutions are the lab's departures from the request. Prepend this one, so that summaries show it first.
-        checks.substitutions[:0] = describe_substitute_build(requested_engine, settings.engine)
-    with checks.collect_problems():
+        preflight.substitutions[:0] = describe_substitute_build(requested_engine, settings.engine)
+    with preflight.collect_problems():
         require_passwords(drill, process_environment())
-    with checks.collect_problems():
+    with preflight.collect_problems():
         procedure_paths = procedure_files(drill, settings)
-    with checks.collect_problems():
-        reasons = _explain_impossible_disasters(drill, _select_disasters(arguments, drill), checks.stacks, settings)
-        checks.problems += (drill.file.error_at(("disasters",), each).message for each in reasons)
-    output.print_warnings(checks.warnings)
-    checks.raise_if_problems()
-    return checks, procedure_paths
+    with preflight.collect_problems():
+        reasons = _explain_impossible_disasters(drill, _select_disasters(arguments, drill), preflight.stacks, settings)
+        preflight.problems += (drill.file.error_at(("disasters",), each).message for each in reasons)
+    output.print_warnings(preflight.warnings)
+    preflight.raise_if_problems()
+    return preflight, procedure_paths
 
 
 def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     """Validate one drill, run its disasters and faults in labs, then sign, write and print the certificate."""
     settings = with_custom_engine(derive_settings(drill, arguments, repeat=arguments.trials), arguments)
-    checks, procedure_paths = _run_preflight(drill, arguments, settings)
+    preflight, procedure_paths = _run_preflight(drill, arguments, settings)
     faults = select_faults(arguments, drill.drill)
     disasters = [] if has_only_faults(arguments) else _select_disasters(arguments, drill)
-    pull_images(drill, checks.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
-    inputs = InputDigests(drill, checks.stacks, procedure_paths, settings.daemon_json)
+    pull_images(drill, preflight.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
+    inputs = InputDigests(drill, preflight.stacks, procedure_paths, settings.daemon_json)  # hashes the input files
     output.print_warnings([] if arguments.key else default_key.warn_of_key_change(settings))
     key = files.ensure_signing_key(arguments.key, default_key.find_key_directory(settings))
-    previous_digest = files.latest_certificate_digest(settings.reports_dir)
-    job = _CertifyJob(DrillRequest(drill, checks.stacks, arguments.publish_as_host, disasters=disasters, faults=faults))
+    previous_digest = files.latest_certificate_digest(settings.reports_dir)  # chains each certificate to the last
+    request = DrillRequest(drill, preflight.stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
+    job = _CertifyJob(request)
     status = _run_labs(job, settings, arguments)
     # Reject the request only if every lab did: a single lab may just have been too slow for the stack.
     if job.results and all(each.bad_request for each in job.results):
         raise UsageProblem(quoted(job.results[0].bad_request))
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
         return status
-    inputs.require_unchanged()
+    inputs.require_unchanged()  # the certificate must name the files that were tested
     certificate = build_certificate(
         drill,
         inputs.signed_digests,
@@ -222,8 +223,8 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
         repeat_command=batches.format_command_line(arguments.command_line),
         previous_digest=previous_digest,
         errors=job.errors,
-        substitutions=checks.substitutions,
-        has_stand_ins=any(each.adaptation.stand_ins for each in checks.stacks.values()),
+        substitutions=preflight.substitutions,
+        has_stand_ins=any(each.adaptation.stand_ins for each in preflight.stacks.values()),
         observations_digest=write_recordings(settings.reports_dir, (each.recording for each in job.results)),
     )
     certificate = add_faults(certificate, drill, _combine_fault_reports(job, arguments.trials))

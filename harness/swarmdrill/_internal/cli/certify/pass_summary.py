@@ -1,4 +1,8 @@
-"""Summarize a passing certificate (a drill's signed result) in a few lines. Its HTML page has the rest."""
+"""Summarize a passing certificate (a drill's signed result) in a few lines. Its HTML page has the rest.
+
+An assumption is help that the lab gave the restore, such as supplying images. A substitution is a change that lets a
+stack run in the lab, such as a stand-in: a stub in place of an image. A gap is something that the drill did not prove.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -18,18 +22,18 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     """Return at most `MAX_LINES` lines. Every assumption and substitution is shown, and the id of every warning."""
     results = [*sentences.describe_recovery_times(certificate), *_describe_passed_faults(certificate)]
     gaps = [*_describe_gaps(certificate)]
-    # A substitution is a change that lets a stack run in the lab, such as a stand-in: a stub in place of an image.
     substituted = join_messages(map(quoted, certificate.substitutions))
     substitutions = [message("substituted: {what}", what=substituted)] if certificate.substitutions else []
-    assumptions = [*map(quoted, certificate.assumptions)]  # help that the lab gave the restore, such as images
+    assumptions = [*map(quoted, certificate.assumptions)]
     warnings = [*_list_warnings(certificate)]
-    # Reserve one line each for assumptions and warnings. Spare lines go to outages, then warnings, then assumptions.
-    spare_lines = MAX_LINES - len([*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]])
+    # Assumptions and warnings can each shrink to one line, and outages can be dropped. Everything else is always shown.
+    minimum_lines = [*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]]
+    spare_lines = MAX_LINES - len(minimum_lines)  # these go to outages, then to warnings, then to assumptions
     outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
     spare_lines -= len(outages)
     warning_lines = _fit_warnings(warnings, max_lines=1 + spare_lines)
-    spare_lines -= len(warning_lines[1:])  # the first line was reserved
-    if len(assumptions) > 1 + spare_lines:  # join those that do not fit into the reserved line
+    spare_lines -= len(warning_lines[1:])  # the first one is among the minimum lines
+    if len(assumptions) > 1 + spare_lines:  # join all that do not fit into one last line
         assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
     return [*results, *outages, *assumptions, *substitutions, *warning_lines, *gaps]
 
@@ -42,7 +46,7 @@ def _describe_passed_faults(certificate: Certificate) -> Iterator[Message]:
 
 def _list_warnings(certificate: Certificate) -> Iterator[tuple[Message, Message]]:
     """Yield a short name and a line for each kind of warning, and for the notes on the run and on Docker."""
-    for first, *others in sentences.group_reasons(certificate.reasons):  # after a pass, all findings are warnings
+    for first, *others in sentences.group_reasons(certificate.reasons):  # a pass has no reasons other than warnings
         other_texts = {each.text for each in others} - {first.text}
         line = sentences.append_omitted_count(sentences.describe_reason(first), len(other_texts))
         yield quoted(first.id), message("warning: {reason}", reason=line)
@@ -62,7 +66,7 @@ def _fit_warnings(warnings: list[tuple[Message, Message]], max_lines: int) -> li
 
 
 def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
-    """Yield one line with what was not tested (left out), checked (result unknown) or exercised (never relied on)."""
+    """Yield one line naming what was skipped, has an unknown result, or was not exercised (needed no restore)."""
     # A coverage row says how well one item, such as a volume, was tested. Keep each item's worst row of all disasters.
     rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
     unchecked = [*_list_unchecked(certificate, rows)]
@@ -70,10 +74,12 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     not_exercised = [f"{row.kind} {row.name}" for row in non_image_rows if row.status is Coverage.NOT_EXERCISED]
     if certificate.faults:
         not_exercised += certificate.faults.not_exercised
-    left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]  # disasters, faults
+    left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
     parts = [message("not tested in this run: {names}", names=_abbreviate(left_out))] if left_out else []
-    parts += [message("not checked: {names}", names=_abbreviate(unchecked))] if unchecked else []
-    parts += [message("not exercised: {names}", names=_abbreviate(not_exercised))] if not_exercised else []
+    if unchecked:
+        parts.append(message("not checked: {names}", names=_abbreviate(unchecked)))
+    if not_exercised:
+        parts.append(message("not exercised: {names}", names=_abbreviate(not_exercised)))
     if parts:
         yield join_messages(parts)
 

@@ -2,7 +2,7 @@
 
 The workers, which xdist calls nodes, send their results to the local pytest process (the controller). A host's workers
 share one SSH connection; `gateway.spec.via` is the name of that host. A host is lost if its connection is gone, and
-unfit if it answers but cannot run drills. A spare is a worker that replaces a worker of a lost or unfit host.
+unfit if it answers but cannot run drills. A spare replaces a worker of a lost or unfit host, on another host.
 xdist's `dsession` plugin runs the session. An execnet gateway connects to one host or worker, and a group holds them.
 """
 
@@ -16,14 +16,9 @@ from typing import Any
 
 import pytest
 
+from swarmdrill._internal.base import plugins
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.base.plugins import (
-    COLLECTED_FILE_KEY,
-    REMOTE_CONTROLLER_PLUGIN,
-    REPORTING_PLUGIN,
-    WORKER_HOST_KEY,
-)
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.scenarios import remote_worker, worker_entry
 from swarmdrill._internal.cli.scenarios.host_preparation import ReadyHost, WorkerOptions
@@ -32,7 +27,7 @@ from swarmdrill._internal.lab.remote.lease import HEARTBEAT_SECONDS, WorkerLease
 from swarmdrill._internal.lab.swarm.parallel import run_in_parallel
 
 NO_HOST_LEFT_MESSAGE = "every host is gone"
-_HEARTBEAT, _CHANNEL_CLOSED = True, False  # payloads on a worker's results channel
+_HEARTBEAT, _CHANNEL_CLOSED = True, False  # two signals on a worker's results channel; `_receive` lists the rest
 
 
 class RemoteWorkersPlugin:
@@ -47,7 +42,7 @@ class RemoteWorkersPlugin:
         settings: Settings,
         lost_hosts: Mapping[str, str],  # the error of each host that was lost before the workers started
     ) -> None:
-        self.__name__ = REMOTE_CONTROLLER_PLUGIN  # pytest registers a plugin object under this name
+        self.__name__ = plugins.REMOTE_CONTROLLER_PLUGIN  # pytest registers a plugin object under this name
         self._options = worker_options
         self._reports_dir = settings.reports_dir
         self._heartbeat_seconds = HEARTBEAT_SECONDS * settings.timeout_scale
@@ -65,9 +60,9 @@ class RemoteWorkersPlugin:
         self._has_dead_worker = False
 
         # These are keyed by (worker, test id). A worker sends a failing verdict at once, ahead of pytest's report, so
-        # that the failure is not lost if the worker dies. A finalized scenario no longer needs that early copy.
+        # that the failure is not lost if the worker dies. Once pytest has reported it, that copy is not needed.
         self._early_failures: dict[tuple[object, str], Mapping[str, Any]] = {}
-        self._finalized_scenarios: set[tuple[object, str]] = set()  # pytest reported a failure or the teardown
+        self._fully_reported_scenarios: set[tuple[object, str]] = set()  # up to a failure or the teardown
         self._scenarios_with_outcome: set[tuple[object, str]] = set()  # passed, failed or skipped; maybe not torn down
 
     def prepare(self, versions: Collection[str]) -> None:
@@ -88,26 +83,26 @@ class RemoteWorkersPlugin:
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_getremotemodule(self) -> ModuleType:
-        return worker_entry
+        return worker_entry  # the module that xdist runs to start each worker
 
     @pytest.hookimpl(optionalhook=True, trylast=True)
     def pytest_configure_node(self, node: Any) -> None:
         """Give a worker its options, its heartbeat lease and a channel for its results."""
         channel = node.gateway.newchannel()
-        collection_path = node.workerinput.get(COLLECTED_FILE_KEY, "")
+        collection_path = node.workerinput.get(plugins.COLLECTED_FILE_KEY, "")  # receives the list of scenarios
         host = node.gateway.spec.via
         # If the host hangs, kill its SSH connection so that it is handled as lost.
         ssh_process = node.gateway._group[host]._io
         self._leases[node] = WorkerLease(ssh_process.kill, self._heartbeat_seconds)
         channel.setcallback(partial(self._receive, node, channel, collection_path), endmarker=_CHANNEL_CLOSED)
         node.workerinput |= {
-            WORKER_HOST_KEY: host,
+            plugins.WORKER_HOST_KEY: host,
             remote_worker.OPTIONS_KEY: self._options.to_plain_data(),
             remote_worker.RESULTS_KEY: channel,
         }
         if self._next_worker_is_spare:
             self._spares.add(node)
-        node.nodemanager.teardown_nodes = partial(_terminate_workers, node.nodemanager.group)
+        node.nodemanager.teardown_nodes = partial(_terminate_workers, node.nodemanager.group)  # replaces xdist's own
 
     def _receive(self, node: object, channel: Any, collection_path: str, payload: Any) -> None:
         """Handle a message from `remote_worker`. Its Python type says what it is."""
@@ -126,7 +121,7 @@ class RemoteWorkersPlugin:
     def _write_chunk(self, collection_path: str, name: str, offset: int, content: bytes) -> None:
         """Write a chunk of a worker's file to the reports directory, or of its scenario list to `collection_path`."""
         path = PurePosixPath(name)
-        if path.is_absolute() or ".." in path.parts:
+        if path.is_absolute() or ".." in path.parts:  # a worker must not write outside the reports directory
             return
         if name != remote_worker.COLLECTED_FILE:
             _write_at_offset(self._reports_dir / path, offset, content)
@@ -140,13 +135,13 @@ class RemoteWorkersPlugin:
             self._scenarios_with_outcome.add(key)
         category, *_ = self._config.hook.pytest_report_teststatus(report=report, config=self._config)
         if report.when == "teardown" or category == "failed":
-            self._finalized_scenarios.add(key)
+            self._fully_reported_scenarios.add(key)
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_handlecrashitem(self, crashitem: str, report: Any) -> None:
         """Copy a dead worker's early failing verdict, if any, into xdist's crash report on test id `crashitem`."""
         key = report.node, crashitem
-        if key not in self._finalized_scenarios:
+        if key not in self._fully_reported_scenarios:
             vars(report).update(self._early_failures.get(key, {}))
 
     def pytest_terminal_summary(self) -> None:
@@ -208,11 +203,11 @@ class RemoteWorkersPlugin:
             group._unregister(gateway)
             group._gateways_to_join.remove(gateway)
 
-    def _next_host(self) -> str | None:
+    def _choose_replacement_host(self) -> str | None:
         """Return the next usable host in round-robin order, or None. If no worker is alive either, end the session."""
         unusable_hosts = self._lost_hosts | self._unfit_hosts
-        if usable_hosts := [name for name in self.places if name not in unusable_hosts]:  # its keys are the hosts
-            return usable_hosts[len(self._spares) % len(usable_hosts)]
+        if usable_hosts := [name for name in self.places if name not in unusable_hosts]:  # `places` has every host
+            return usable_hosts[len(self._spares) % len(usable_hosts)]  # each new spare advances the rotation
         workers = self._xdist_session()._active_nodes
         if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
             pytest.exit(NO_HOST_LEFT_MESSAGE)
@@ -226,9 +221,9 @@ class RemoteWorkersPlugin:
         spec, group = node.gateway.spec, node.gateway._group
         while True:  # the chosen host may turn out to be lost too; then try the next one
             if self.is_lost(node):
-                if (host := self._next_host()) is None:
+                if (host := self._choose_replacement_host()) is None:
                     return node
-                spec.via = host
+                spec.via = host  # xdist starts the replacement from the dead worker's spec
             try:
                 return clone_worker(node)
             except (OSError, EOFError, AssertionError):
@@ -254,13 +249,13 @@ class RemoteWorkersPlugin:
         """Return whether to rerun a lost worker's scenario, and if so discard its reports."""
         # A scenario with an outcome is not rerun. A failing verdict that arrived before the loss counts as one.
         key = node, nodeid
-        if key in self._early_failures and key not in self._finalized_scenarios:
+        if key in self._early_failures and key not in self._fully_reported_scenarios:
             self._xdist_session().handle_crashitem(nodeid, node)  # reports it through `pytest_handlecrashitem`
             return False
         if key in self._scenarios_with_outcome:
             return False
         self._print_line(message("restarting {scenario}", scenario=nodeid.rpartition("::")[2]))
-        reporting: Any = self._config.pluginmanager.get_plugin(REPORTING_PLUGIN)
+        reporting: Any = self._config.pluginmanager.get_plugin(plugins.REPORTING_PLUGIN)
         reporting.discard_reports(node, nodeid)
         return True
 

@@ -23,11 +23,7 @@ from swarmdrill._internal.commands.upgrade.outcome import Call, UpgradeStep
 from swarmdrill._internal.commands.upgrade.preflight.checks import run_preflight_checks
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import read_lab
 from swarmdrill._internal.commands.upgrade.request import Depth
-from swarmdrill._internal.commands.upgrade.restored.origin import (
-    AutoStartingProcedure,
-    require_overlay_traffic,
-    restore_swarm_copy,
-)
+from swarmdrill._internal.commands.upgrade.restored import origin
 from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.reasons import Cause
@@ -63,7 +59,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     context = _create_context(drill_request, cluster, client, results)
     image_archives = results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
     images = ImageTracker(context, notes.missing_images, image_archives)
-    engine_by_node = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])
+    engine_by_node = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])  # the original
     installer = DockerInstaller(
         context, engine_by_node, cluster.daemon_json, workarounds=notes.docker_failures, image_tracker=images
     )
@@ -74,17 +70,19 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
             cluster_volumes = _run_preflight(deployment, results)
             images.refresh(cluster.machines)  # a backup that restarts Docker applies a changed daemon.json
             restore_point = _back_up(deployment)
-        membership = _read_membership(cluster, cluster_volumes, notes.not_covered)
+        membership = _read_membership(cluster, notes.not_covered)
+        if cluster_volumes:
+            notes.not_covered.append(message("the contents and rollback of cluster volumes (only names are compared)"))
         began = time.time()
-        placements = comparison.read_placements(cluster)
+        placements = comparison.read_placements(cluster)  # the nodes on which each service's tasks run
         engine_history = _run_steps(installer, deployment, membership, results)
         results.load = _measure_load(deployment, results.steps, began)
         results.comparison = _compare_with_baseline(deployment, restore_point, cluster_volumes, placements, results)
         _require_changes_caused_by_upgrade(cluster, results)
         overload_guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
         rollback_tester = RollbackTester(installer, overload_guard, request.versions[0], results.rollbacks)
+        rollback_works = rollback_tester.test_rollback(len(results.steps), restore_point)  # from the last step
         early_end_reason = NO_MESSAGE
-        rollback_works = rollback_tester.test_rollback(len(results.steps), restore_point)
         if rollback_works and request.depth is Depth.FULL:
             try:
                 _test_full_depth(rollback_tester, engine_history, results)
@@ -120,7 +118,7 @@ def _fetch_engines(installer: DockerInstaller, versions: Sequence[str]) -> None:
     for name in versions:
         packages.download_engine_packages(releases.find_release(name))
     for name in versions[1:]:  # the lab already runs the first version
-        why_not_in_place = installer.stage_packages(installer.cluster.machines, name)
+        why_not_in_place = installer.stage_packages(installer.cluster.machines, name)  # empty on success
         if why_not_in_place:
             installer.build_replacement_image(name)
 
@@ -140,14 +138,14 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
     """Deploy the workload, after restoring the user's swarm if the plan has a backup of it."""
     context, swarm_copy = installer.context, results.plan.swarm_copy
     if swarm_copy:
-        results.notes.not_covered += restore_swarm_copy(swarm_copy, installer)
+        results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer)
     mixed_versions.start_spare_engine(context.roles.client)
     deployment = deploy_workload(context, probe_restarts_last=True)
     if context.drill.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
     if not swarm_copy:
         return deployment
-    procedure = AutoStartingProcedure(context.procedure, installer, deployment.baseline)
+    procedure = origin.AutoStartingProcedure(context.procedure, installer, deployment.baseline)
     return replace(deployment, context=replace(context, procedure=procedure))
 
 
@@ -155,7 +153,7 @@ def _run_preflight(deployment: Deployment, results: UpgradeResults) -> Sequence[
     """Check the deployed swarm, and return the names of its cluster volumes."""
     facts = read_lab(deployment.context.cluster)
     if results.plan.swarm_copy:  # the backup itself was checked before the lab booted
-        require_overlay_traffic(deployment.baseline)
+        origin.require_overlay_traffic(deployment.baseline)
     else:
         results.checks = (*results.checks, *run_preflight_checks(facts, *results.plan.request.versions[1:]))
     return facts.cluster_volume_names
@@ -170,7 +168,8 @@ def _back_up(deployment: Deployment) -> RestorePoint:
     return restore_point
 
 
-def _read_membership(cluster: Cluster, volumes: Sequence[str], not_covered: list[Message]) -> comparison.Membership:
+def _read_membership(cluster: Cluster, not_covered: list[Message]) -> comparison.Membership:
+    """Read the members of the swarm and of its ingress network. Note in `not_covered` what cannot be checked."""
     try:
         membership = comparison.Membership.read(cluster)
     except ConditionNotMet as problem:
@@ -178,8 +177,6 @@ def _read_membership(cluster: Cluster, volumes: Sequence[str], not_covered: list
     if not_joined := [each for each in cluster.machines if each not in membership.ingress_members]:
         text = message("the ingress network on {machines:,} (not joined before the upgrade)", machines=not_joined)
         not_covered.append(text)
-    if volumes:
-        not_covered.append(message("the contents and rollback of cluster volumes (only names are compared)"))
     return membership
 
 
@@ -200,8 +197,8 @@ def _run_steps(
             machines = [machine_by_role[each] for each in move.roles]
             engine = plan.request.versions[version_index]
             step = _run_step(installer, deployment, move, machines, engine, results=results)
-            if step.problem:  # a node did not recover
-                with suppress(ConditionNotMet):  # the node list may be unreadable: the step reports that outage
+            if step.problem:  # a node did not recover, so the node list may be unreadable
+                with suppress(ConditionNotMet):  # the step already reports that outage
                     step = replace(step, members=membership.describe_misnamed_nodes())
             else:  # record any changes to the swarm's members and to the ingress network's
                 step = replace(step, members=membership.describe_misnamed_nodes())
@@ -232,15 +229,14 @@ def _run_step(
     began = time.time()
     placements = comparison.read_placements(cluster)
     includes_leader = current_leader(cluster) in (*names, "")  # "" is an unknown leader, which may be any of them
-    calls: Sequence[Call] = ()
-    failures: dict[str, str] = {}
+    calls: Sequence[Call] = ()  # the management commands that were tried while the managers' versions differed
+    failures: dict[str, str] = {}  # the text of each failed workload check, by its cause
     with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
         change = installer.change_engine(machines, engine)
         if not change.problem:
             calls = _test_mixed_versions(installer, engine) if move.tests_mixed_versions else ()
-            results.notes.docker_failures += [
-                quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)
-            ]
+            known_docker_bugs = [quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)]
+            results.notes.docker_failures += known_docker_bugs
             stage = message("{machines:,} to {version}", machines=names, version=engine)
             failures = comparison.check_workload(deployment, stage, began, after_failure=_has_last_step_failed(results))
             if move.pause_seconds:
@@ -276,7 +272,7 @@ def _test_mixed_versions(installer: DockerInstaller, engine: str) -> Sequence[Ca
     with_engine = [each for each in managers if installer.engine_by_node[each.name] == engine]
     with_other_engine = [each for each in managers if installer.engine_by_node[each.name] != engine]
     tested_managers = (*with_engine[:1], *with_other_engine[:1])
-    content_file = str(context.monitor.mark_file)
+    content_file = str(context.monitor.mark_file)  # any small file will do as the content of the test objects
     return mixed_versions.run_mixed_version_calls(context.cluster, tested_managers, context.roles.client, content_file)
 
 
@@ -310,7 +306,7 @@ def _compare_with_baseline(
     except ConditionNotMet as problem:
         text = message("the swarm's objects cannot be read: {why}", why=summarize_error(problem))
         results.changes += [timeout_finding(text)]
-    checkpoints = results.notes.checkpoints
+    checkpoints = results.notes.checkpoints  # each wait for the checks appends its last observation
     return ComparisonResult(is_complete, unbalanced, checkpoint=checkpoints[-1] if checkpoints else None)
 
 
@@ -327,7 +323,7 @@ def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults
 
 def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults) -> None:
     """Test interruptions and each step's rollbacks, and stop at the first failure. The outcomes go into `results`."""
-    # Test each mix of engine versions once, at the last step that had it. Skip the mix with no upgraded node.
+    # Downgrades can repeat a mix of versions. Test each mix once, at its last step, unless no node is upgraded in it.
     last_step_by_engines = {}  # the key is the tuple of all nodes' versions
     for number, engine_by_node in engine_history.items():
         if set(engine_by_node.values()) != {rollback_tester.original_engine}:

@@ -40,7 +40,7 @@ from swarmdrill._internal.pipeline.health import read_drill_health
 
 PLUGIN_NAME = "swarmdrill-backup"  # the pytest plugin that holds the request, which is never written anywhere
 COPY_SECONDS = 300
-# A Raft log segment is preallocated with 64 MB, nearly all of it zeros.
+# Extract sparsely, because a Raft log segment is preallocated with 64 MB, nearly all of it zeros.
 _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
 
 
@@ -86,7 +86,7 @@ class RestoredBackup:
                 "a stand-in replaces these unavailable images: {names:,} (supply them with --images DIR)", names=names
             )
             self.notes.append(note)
-        # The extra options for `swarm init --force-new-cluster`: () runs it with none, and None skips the command.
+        # Too few managers for a quorum need `swarm init --force-new-cluster`. () adds no options to it; None skips it.
         force_options = () if self._plan.forces_cluster else None
         isolate_machines = partial(isolate, cluster, members)
         with restoring_managers(cluster, members, isolate_machines, self._start_managers, force_options) as reply:
@@ -137,33 +137,32 @@ class RestoredBackup:
         why = message("A backup does not record which network paths worked")
         self.not_checked += [*assessment.not_checked, NotChecked(message("Overlay traffic"), why)]
         # `ISOLATION_FAULTS` are changes that `verify` itself made to the machines, so they are not lab failures.
-        has_problems = bool(assessment.problems)  # failed checks, or else ones that could not run
-        health = read_drill_health(self._cluster, intended_faults=ISOLATION_FAULTS) if has_problems else None
+        health = read_drill_health(self._cluster, intended_faults=ISOLATION_FAULTS) if assessment.problems else None
         self.recording = Recording((checkpoint,), health).dump()
-        if health:
+        if health:  # some check failed or could not run, so find out whether the lab is to blame
             lab_or_docker_faults = find_culprit([each.cause for each in assessment.failures], health).explanation
-            if lab_or_docker_faults or not assessment.failures:  # without failures, a check could not read its input
+            if lab_or_docker_faults or not assessment.failures:  # a check that could not run never blames the backup
                 raise LabBroken(join_messages([*lab_or_docker_faults, *assessment.problems]))
         self.findings += assessment.failures
         self.advice |= {each.cause.value: each.cause.advice for each in assessment.failures}
 
     def compare_with_backup(self) -> None:
         """Compare every manager's objects with the backup. Raises LabBroken if the lab keeps one from answering."""
-        by_machine, errors = list_manager_objects(self._cluster)
-        by_manager = {}  # the same listings, under the names that the managers have in the backup
+        listings, errors = list_manager_objects(self._cluster)  # both by machine name
+        listings_by_member = {}  # by the name that each manager has in the backup
         for machine, member in self._member_by_machine.items():
             if machine.name in errors:
                 text = message("{node} is not an active manager: {why}", node=member, why=errors[machine.name])
                 self.findings.append(Reason(Cause.NODES_LOST, text, machine.name))
-            elif by_machine[machine.name].node_id != member.node_id:
-                now = by_machine[machine.name].node_id
-                text = message("{node} has node ID {now} instead of {was}", node=member, now=now, was=member.node_id)
+            elif listings[machine.name].node_id != member.node_id:
+                new_id = listings[machine.name].node_id
+                text = message("{node} has node ID {now} instead of {was}", node=member, now=new_id, was=member.node_id)
                 self.findings.append(Reason(Cause.WRONG_MACHINE, text, machine.name))
-            if machine.name in by_machine:
-                by_manager[member.name] = by_machine[machine.name]
-        if not by_manager:
+            if machine.name in listings:
+                listings_by_member[member.name] = listings[machine.name]
+        if not listings_by_member:
             return
-        for restored, problem in compare_objects(self._plan.objects, by_manager):
+        for restored, problem in compare_objects(self._plan.objects, listings_by_member):
             self.objects.append(restored)
             if problem and restored.id in self._uncommitted_ids:
                 note = message("{what}: that change was still being replicated at backup time", what=problem)
@@ -176,7 +175,8 @@ class RestoredBackup:
     def _try_services(self, services: Sequence[StoredObject], images: LabImages) -> None:
         """Record which services start. This unpins their image digests, so call `compare_with_backup` first."""
         cluster, manager = self._cluster, working_manager(self._cluster)
-        lost_ids = {each.id for each in self.objects if each.state is RestoredAs.LOST}  # removed during the backup
+        # There are no findings here, so an object can be lost only through a change that was uncommitted in the backup.
+        lost_ids = {each.id for each in self.objects if each.state is RestoredAs.LOST}
         services = [each for each in services if each.id not in lost_ids]
         should_run = {each.id: each for each in services if _should_have_tasks(each)}
         node_ids = [member.node_id for member in self._plan.members]
@@ -231,7 +231,7 @@ def replace_state_directory(machine: Machine, member: BackedUpManager) -> None:
 
 def force_new_cluster(machine: Machine, member: BackedUpManager, *options: str) -> Reply:
     line = shlex.join(["swarm", "init", "--force-new-cluster", "--advertise-addr", member.address, *options])
-    return machine.engine.typed(line, why=message("too few managers to elect a leader"))
+    return machine.engine.typed(line, why=message("too few managers to elect a leader"))  # runs `docker LINE`
 
 
 def _unmet_image_needs(service: StoredObject, images: LabImages) -> list[UnmetRequirement]:

@@ -7,22 +7,16 @@ The `*_GENERATIONS` list the versions of the data that a restore may yield: the 
 ("attempt"), at the good backup before it ("last-good"), or just before the disaster ("live").
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base.messages import Message, join_messages, message, quoted
 from swarmdrill._internal.judge.checks import Assessment
 from swarmdrill._internal.judge.coverage import find_unproven_data
 from swarmdrill._internal.judge.data_model import DataBaseline
+from swarmdrill._internal.judge.faults import runs
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
-from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, RestoreObservation
-from swarmdrill._internal.judge.faults.runs import (
-    ANY_BACKUP_GENERATIONS,
-    LIVE_GENERATION_ONLY,
-    NEW_BACKUP_GENERATIONS,
-    assess_backup,
-    assess_restore,
-)
+from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 
@@ -38,6 +32,7 @@ _NO_DESTINATION = message("The drill has no keep path or server, so the backup's
 _NOT_REACHED = message("The drill ended before this check")
 _NOTHING_RESTORES = message("No backup was seen to restore, even without a fault")
 _MAX_QUOTED_FAILURES = 2
+_Describer = Callable[[Message], Message]  # turns the text of the failed checks into the sentence about a violation
 
 
 @dataclass(frozen=True)
@@ -51,13 +46,14 @@ class PropertyResult:
 
 _NOT_APPLICABLE = PropertyResult(CheckStatus.NOT_APPLICABLE)
 _HOLDS = PropertyResult(CheckStatus.HOLDS)
+_UNREACHED_RESULT = PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
 
 
 @dataclass(frozen=True)
 class JudgedTrial:
     trial: FaultTrial
     results: dict[Property, PropertyResult]  # empty if the trial was skipped or has doubts
-    unknown_causes: tuple[str, ...] = ()
+    unknown_causes: tuple[str, ...] = ()  # the doubts, which make the verdict unknown
 
     @property
     def violations(self) -> list[Reason]:
@@ -82,9 +78,9 @@ class FaultJudgement:
         return derive_verdict(reasons, doubts, failure_confirmed=True)
 
 
-def _judge_assessment(assessment: Assessment, cause: Cause, describe: Callable[[Message], Message]) -> PropertyResult:
+def _judge_assessment(assessment: Assessment, cause: Cause, describe: _Describer) -> PropertyResult:
     """Return VIOLATED if a check failed, with its text from `describe`; else UNKNOWN for missing data; else HOLDS."""
-    if not assessment.problems:
+    if not assessment.problems:  # the failed checks, or else those that lacked data
         return _HOLDS
     if not assessment.failures:
         return PropertyResult(CheckStatus.UNKNOWN, join_messages(assessment.problems))
@@ -94,11 +90,14 @@ def _judge_assessment(assessment: Assessment, cause: Cause, describe: Callable[[
 
 
 def _judge_restore(
-    restore: RestoreObservation, assessment: Assessment, cause: Cause, describe: Callable[[Message], Message]
+    restore: RestoreObservation | None, accepted: Collection[Generation], cause: Cause, describe: _Describer
 ) -> PropertyResult:
+    """Check that a restore yielded one of the `accepted` generations. It is None if the drill ended before it."""
+    if restore is None:
+        return _UNREACHED_RESULT
     if restore.doubts:
         return PropertyResult(CheckStatus.UNKNOWN, join_messages(map(quoted, restore.doubts)))
-    return _judge_assessment(assessment, cause, describe)
+    return _judge_assessment(runs.assess_restore(restore, accepted), cause, describe)
 
 
 def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResult:
@@ -116,11 +115,9 @@ def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResu
         return PropertyResult(CheckStatus.VIOLATED, text, reason)
     if not restore_works:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOTHING_RESTORES)
-    if trial.restore is None:
-        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _judge_restore(
         trial.restore,
-        assess_restore(trial.restore, NEW_BACKUP_GENERATIONS),
+        runs.NEW_BACKUP_GENERATIONS,
         Cause.FALSE_SUCCESS,
         lambda why: message("The backup exited 0, but does not restore: {why}", why=why),
     )
@@ -139,7 +136,7 @@ def check_swarm_runs(trial: FaultTrial) -> PropertyResult:
     # A backup cannot trap SIGKILL, so for that fault the services only have to run after the next backup.
     backup = trial.next_backup if trial.fault is Fault.KILLED else trial.backup
     if backup is None or backup.swarm is None:  # `swarm` is the check of the swarm after that backup
-        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
+        return _UNREACHED_RESULT
     result = _judge_assessment(backup.swarm.assess(), Cause.LEFT_DOWN, describe)
     if result.reason is None:
         return result
@@ -158,11 +155,9 @@ def check_last_backup_safe(trial: FaultTrial, *, restore_works: bool) -> Propert
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOTHING_RESTORES)
     if backup.is_unchanged:  # the destination still has exactly the last good backup
         return _HOLDS
-    if trial.restore is None:
-        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _judge_restore(
         trial.restore,
-        assess_restore(trial.restore, ANY_BACKUP_GENERATIONS),
+        runs.ANY_BACKUP_GENERATIONS,
         Cause.LAST_BACKUP_LOST,
         lambda why: message("The last good backup no longer restores: {why}", why=why),
     )
@@ -173,22 +168,20 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
     if trial.backup is None:
         return _NOT_APPLICABLE
     if trial.next_backup is None:
-        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
+        return _UNREACHED_RESULT
     # A swarm that was down already violates SWARM_RUNS, so it is not counted again here.
     was_running = trial.backup.swarm is not None and not trial.backup.swarm.assess().failures
-    assessment = assess_backup(trial.next_backup if was_running else replace(trial.next_backup, swarm=None))
+    assessment = runs.assess_backup(trial.next_backup if was_running else replace(trial.next_backup, swarm=None))
     result = _judge_assessment(
         assessment, Cause.NEXT_BACKUP_FAILED, lambda why: message("The next backup did not work: {why}", why=why)
     )
     if result.status is not CheckStatus.HOLDS or not trial.had_idle_backup:
         return result
-    # A backup right after the fault exited 0 without writing anything (it was idle), and `next_backup` came after it.
+    # An idle backup exited 0 without writing anything. One ran between the faulty backup and `next_backup`.
     # Writing nothing is correct only if the fault left a complete backup, so the files that it left must restore.
-    if trial.restore is None:
-        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _judge_restore(
         trial.restore,
-        assess_restore(trial.restore, NEW_BACKUP_GENERATIONS),
+        runs.NEW_BACKUP_GENERATIONS,
         Cause.NEXT_BACKUP_FAILED,
         lambda why: message("The next backup exited 0 without completing the unfinished one: {why}", why=why),
     )
@@ -200,34 +193,36 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
         return _NOT_APPLICABLE
     live_restore = trial.live_restore  # on the running swarm, whereas `trial.restore` follows a disaster
     if live_restore is None:
-        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    if live_restore.steps.failures:  # a failure is acceptable if the running swarm is unharmed
-        ignoring_exit_status = replace(live_restore, steps=replace(live_restore.steps, failures=()))
-        live_swarm = assess_restore(ignoring_exit_status, LIVE_GENERATION_ONLY)
-        evidence = (*live_restore.steps.failures, *live_restore.steps.output)
-        # `stopped` describes the engines and services that the restore was seen to stop.
-        outages = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in live_restore.stopped)
-        return _judge_restore(
-            live_restore,
-            replace(live_swarm, failures=(*outages, *live_swarm.failures)),
-            Cause.UNSAFE_RESTORE,
-            lambda why: message("The restore failed only after it had touched the running swarm: {why}", why=why),
-        )
-    # On a running swarm, a restore that did nothing looks as good as one that worked. So it also runs after a disaster,
-    # where it is free to fail as long as it says so.
-    for restore in (live_restore, trial.restore):
-        if restore is None:
-            return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-        result = _judge_restore(
-            restore,
-            assess_restore(restore, ANY_BACKUP_GENERATIONS),
-            Cause.UNSAFE_RESTORE,
-            lambda why: message("The restore exited 0 without recovering: {why}", why=why),
-        )
-        exited_0 = not restore.steps.failures
-        if exited_0 and result.status is not CheckStatus.HOLDS:
-            return result
-    return _HOLDS
+        return _UNREACHED_RESULT
+    if live_restore.steps.failures:
+        return _check_swarm_untouched(live_restore)
+
+    def describe(why: Message) -> Message:
+        return message("The restore exited 0 without recovering: {why}", why=why)
+
+    live_result = _judge_restore(live_restore, runs.ANY_BACKUP_GENERATIONS, Cause.UNSAFE_RESTORE, describe)
+    if live_result.status is not CheckStatus.HOLDS:
+        return live_result
+    # On a running swarm, a restore that did nothing looks as good as one that worked. So it also runs after a disaster.
+    if trial.restore is not None and trial.restore.steps.failures:  # there it may fail, as long as it says so
+        return _HOLDS
+    return _judge_restore(trial.restore, runs.ANY_BACKUP_GENERATIONS, Cause.UNSAFE_RESTORE, describe)
+
+
+def _check_swarm_untouched(failed_restore: RestoreObservation) -> PropertyResult:
+    """Check that a restore that failed on the running swarm neither stopped nor changed anything."""
+    if failed_restore.doubts:
+        return PropertyResult(CheckStatus.UNKNOWN, join_messages(map(quoted, failed_restore.doubts)))
+    ignoring_exit_status = replace(failed_restore, steps=replace(failed_restore.steps, failures=()))
+    swarm = runs.assess_restore(ignoring_exit_status, runs.LIVE_GENERATION_ONLY)
+    evidence = (*failed_restore.steps.failures, *failed_restore.steps.output)
+    # `stopped` describes the engines and services that the restore was seen to stop.
+    outages = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in failed_restore.stopped)
+    return _judge_assessment(
+        replace(swarm, failures=(*outages, *swarm.failures)),
+        Cause.UNSAFE_RESTORE,
+        lambda why: message("The restore failed only after it had touched the running swarm: {why}", why=why),
+    )
 
 
 def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
@@ -252,7 +247,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     """Judge every trial, and the backups and restores without a fault that they rely on."""
     # A failure of the first backups ends the drill. If the recording has doubts, the lab may be at fault: ignore it.
     first_backups = () if recording.doubts else recording.first_backups
-    failures = [failure for each in first_backups for failure in assess_backup(each).failures]
+    failures = [failure for each in first_backups for failure in runs.assess_backup(each).failures]
     # The backup made after all faults is restored. Only if that fails, the one made before them is restored too.
     after_faults = _check_faultless_restore(recording.final_restore)
     before_faults = _check_faultless_restore(recording.first_restore)
@@ -261,13 +256,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     restore_works = _HOLDS in (after_faults, before_faults)
     trials = [judge_trial(each, restore_works=restore_works) for each in recording.trials]
     if after_faults.status is CheckStatus.VIOLATED:
-        # If the backup before the faults restores, a fault spoiled the later ones unnoticed. Blame the last suspect.
-        suspects = [each for each in trials if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]  # seemed to work
-        if before_faults == _HOLDS and suspects:
-            suspects[-1].results[Property.NEXT_BACKUP_WORKS] = after_faults
-        elif before_faults.status is not CheckStatus.UNKNOWN:  # no trial can be blamed, so the whole drill fails
-            earliest_failed = recording.first_restore if before_faults.reason else recording.final_restore
-            failures += assess_restore(earliest_failed, NEW_BACKUP_GENERATIONS).failures if earliest_failed else ()
+        failures += _blame_failed_final_restore(recording, trials, before_faults, after_faults)
     # The checkpoint that compares the data after the final restore with the data at its backup.
     final_data = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     unproven = tuple(each.subject for each in find_unproven_data([final_data] if final_data else []))
@@ -276,9 +265,24 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     not_exercised = tuple(_list_unexercised_data(final_data))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())
-    if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):
+    if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):  # RESTORES is a pass
         return replace(judgement, unknown_causes=(_NOT_REACHED,))  # an incomplete drill cannot pass
     return judgement
+
+
+def _blame_failed_final_restore(
+    recording: FaultRecording, trials: list[JudgedTrial], before_faults: PropertyResult, after_faults: PropertyResult
+) -> Sequence[Reason]:
+    """Record the violation in the trial that caused it. If no trial did, return failures of the whole drill."""
+    # If the backup before the faults restores, a fault spoiled the later backups although they seemed to work.
+    suspects = [each for each in trials if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
+    if before_faults == _HOLDS and suspects:
+        suspects[-1].results[Property.NEXT_BACKUP_WORKS] = after_faults
+        return ()
+    if before_faults.status is CheckStatus.UNKNOWN:  # the caller reports that as a doubt
+        return ()
+    earliest_failed = recording.first_restore if before_faults.reason else recording.final_restore
+    return runs.assess_restore(earliest_failed, runs.NEW_BACKUP_GENERATIONS).failures if earliest_failed else ()
 
 
 def _check_faultless_restore(restore: RestoreObservation | None) -> PropertyResult:
@@ -287,7 +291,7 @@ def _check_faultless_restore(restore: RestoreObservation | None) -> PropertyResu
         return _NOT_APPLICABLE
     return _judge_restore(
         restore,
-        assess_restore(restore, NEW_BACKUP_GENERATIONS),
+        runs.NEW_BACKUP_GENERATIONS,
         Cause.NEXT_BACKUP_FAILED,
         lambda why: message("The backup that was made after the faults does not restore: {why}", why=why),
     )

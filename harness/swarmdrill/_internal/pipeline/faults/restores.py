@@ -17,13 +17,8 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge import checks
 from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.data_model import DataState
+from swarmdrill._internal.judge.faults import runs
 from swarmdrill._internal.judge.faults.observation import Generation, RestoreObservation, StepResults
-from swarmdrill._internal.judge.faults.runs import (
-    ANY_BACKUP_GENERATIONS,
-    LIVE_GENERATION_ONLY,
-    assess_contents,
-    assess_restore,
-)
 from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation
 from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
@@ -36,31 +31,26 @@ from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.execution import servers
 from swarmdrill._internal.pipeline.execution.disasters import DisasterTarget, cause_disaster
 from swarmdrill._internal.pipeline.execution.roles import current_leader
+from swarmdrill._internal.pipeline.faults import swarm_checks
 from swarmdrill._internal.pipeline.faults.backups import SwarmContents
 from swarmdrill._internal.pipeline.faults.destinations import Destinations, SavedFiles
 from swarmdrill._internal.pipeline.faults.repair import Operator
-from swarmdrill._internal.pipeline.faults.swarm_checks import (
-    RUNNING_CHECKS,
-    create_quick_observer,
-    find_lab_failures,
-    summarize_steps,
-)
 from swarmdrill._internal.pipeline.faults.watcher import watching
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 from swarmdrill._internal.pipeline.restore import build_restore_baseline
 from swarmdrill._internal.pipeline.restore_supplies import prepare_machines_for_restore
 from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 
-_SWARM_CHECKS = (*RUNNING_CHECKS, check_registry, checks.check_secrets, checks.check_identities)
+_SWARM_CHECKS = (*swarm_checks.RUNNING_CHECKS, check_registry, checks.check_secrets, checks.check_identities)
 _CONTENT_CHECKS = tuple(map(checks.check_id, (checks.check_objects, check_data)))
-# Each group is sorted by how much the disaster destroys, the most first. None stands for a custom disaster.
+# Groups for `choose_disaster`, each with the most destructive first. None stands for any custom disaster.
 _DATA_LOSSES = (Disaster.VOLUMES_LOST, Disaster.WORKER_LOST, None)
 _STATE_LOSSES = (
     *(Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST, Disaster.SWARM_LEFT),
     *(Disaster.SECRETS_REMOVED, Disaster.NEW_MACHINES),
 )
 _MINOR_LOSSES = (Disaster.REGISTRY_LOST, Disaster.BAD_UPDATE, Disaster.QUORUM_LOST, Disaster.ONE_MANAGER_LOST)
-_Generations = Mapping[Generation, SwarmContents]  # a `restore_point` has the swarm's objects, and `data` its data
+_Generations = Mapping[Generation, SwarmContents]  # in each, `restore_point` has the objects; `data` tracks volumes
 
 
 @dataclass(frozen=True)
@@ -110,7 +100,7 @@ class RestoreRunner:
         self._destinations.put_back(files)
         damaged_tracker = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
-            # The machines get the journal's last backup, so make one from the saved files. Its times are not used.
+            # The helper copies the journal's last backup, so pass it a journal with the saved files. Times are unused.
             live_state = generations["live"].restore_point.state
             backup = TakenBackup(live_state, started_at=0, ended_at=0, machine_backups=files.keep)
             restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_tracker)
@@ -133,7 +123,8 @@ class RestoreRunner:
         started_at = time.time()
         with watching(self._deployment, self._destinations) as activity:
             steps = self._run_restore_steps()
-        accepted = LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS  # a failure must change nothing
+        # A restore that fails must change nothing.
+        accepted = runs.LIVE_GENERATION_ONLY if steps.failures else runs.ANY_BACKUP_GENERATIONS
         restore = self._observe_restored_swarm(steps, started_at, expected, accepted)
         restore = replace(restore, stopped=activity.describe_stops())
         return self._add_lab_failures(restore, accepted, first_step_index)
@@ -144,21 +135,21 @@ class RestoreRunner:
             self._destinations.put_back(files)
             self._operator.start_damaged_engines()
             if self._disaster in (Disaster.EVERYTHING_LOST, Disaster.ALL_MANAGERS_LOST, Disaster.NEW_MACHINES):
-                restore = self.restore_after_disaster(files, generations, ANY_BACKUP_GENERATIONS)
-            else:
+                restore = self.restore_after_disaster(files, generations, runs.ANY_BACKUP_GENERATIONS)
+            else:  # restore over whatever is there, without another disaster
                 expected = self._build_expectations(generations, generations["live"].data)
                 started_at = time.time()
                 steps = self._run_restore_steps()
-                restore = self._observe_restored_swarm(steps, started_at, expected, ANY_BACKUP_GENERATIONS)
+                restore = self._observe_restored_swarm(steps, started_at, expected, runs.ANY_BACKUP_GENERATIONS)
         # Ignore failed steps: only the state of the swarm matters for the next test.
-        return not assess_restore(replace(restore, steps=StepResults()), ANY_BACKUP_GENERATIONS).problems
+        return not runs.assess_restore(replace(restore, steps=StepResults()), runs.ANY_BACKUP_GENERATIONS).problems
 
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
         """Cause the disaster, and return a tracker that knows which data it destroyed."""
         context = self._context
         damaged_tracker = live.data.fork()  # an independent copy
         earlier_renames = context.roles.predecessors  # each replacement machine's former name and address
-        if current_leader(context.cluster):  # replacing machines needs no leader
+        if current_leader(context.cluster):  # without a leader, keep the old roles: replacing machines needs none
             context.refresh_roles()
         registry = servers.registry_of(context.drill, context.roles.client)
         stack_names = tuple(context.request.stacks)
@@ -175,8 +166,8 @@ class RestoreRunner:
         for contents in generations.values():
             point = contents.restore_point
             if id(point) not in by_point_id:
-                tracker = damaged_tracker.fork(expected_from=contents.data)
-                same_ids = context.requires_same_ids
+                tracker = damaged_tracker.fork(expected_from=contents.data)  # knows the damage, expects this data
+                same_ids = context.requires_same_ids  # whether restored objects must keep their ids
                 baseline = build_restore_baseline(point, self._deployment.baseline, context.roles, same_ids=same_ids)
                 baseline = replace(baseline, data=tracker.before_restore(context.roles))
                 by_point_id[id(point)] = _Expectation(baseline, tracker)
@@ -184,11 +175,11 @@ class RestoreRunner:
 
     def _create_observer_without_data(self, since: float) -> Observer:
         """Return an observer that skips the data, which `_compare_contents` reads once for each generation."""
-        return replace(create_quick_observer(self._deployment, since), read_data=lambda _: DataState())
+        return replace(swarm_checks.create_quick_observer(self._deployment, since), read_data=lambda _: DataState())
 
     def _run_restore_steps(self) -> StepResults:
         with trace.phase("restore"):
-            return summarize_steps(self._context.procedure.restore(self._context.roles))
+            return swarm_checks.summarize_steps(self._context.procedure.restore(self._context.roles))
 
     def _observe_restored_swarm(
         self, steps: StepResults, started_at: float, expected: _Expectations, accepted: Collection[Generation]
@@ -209,30 +200,31 @@ class RestoreRunner:
     ) -> dict[Generation, Checkpoint]:
         """Compare objects and data with each generation. Retry until an accepted one matches: databases load slowly."""
         cluster = self._context.cluster
-        contents: dict[Generation, Checkpoint] = {}
+        comparisons: dict[Generation, Checkpoint] = {}  # those of the latest poll
         observer = self._create_observer_without_data(time.time())
-        unused_observations = iter([first_observation])  # saves the first poll from observing again
-        names_accepted_first = [name for name in dict.fromkeys([*accepted, *expected]) if name in expected]
+        unused = [first_observation]  # the first poll takes this instead of observing again
+        # The generations that are not accepted come last. They only show what was restored instead.
+        names = [name for name in dict.fromkeys([*accepted, *expected]) if name in expected]
 
         def poll() -> Answer[None]:
-            observation = next(unused_observations, None) or observer.add_details(observer.observe_basics())
-            contents.clear()
-            for name in names_accepted_first:  # the others show what was restored instead, if none of those matches
+            swarm = unused.pop() if unused else observer.add_details(observer.observe_basics())
+            comparisons.clear()
+            for name in names:
                 read_data = expected[name].tracker.create_reader(cluster)
-                with_data = replace(observation, data=read_data(observation))
-                contents[name] = Checkpoint(message("restore"), expected[name].baseline, with_data, _CONTENT_CHECKS)
-                problems = assess_contents(contents, accepted).problems
+                with_data = replace(swarm, data=read_data(swarm))
+                comparisons[name] = Checkpoint(message("restore"), expected[name].baseline, with_data, _CONTENT_CHECKS)
+                problems = runs.assess_contents(comparisons, accepted).problems
                 if not problems:  # the objects and each volume match some accepted generation checked so far
                     return Done(None)
             return NotYet(join_messages(problems))
 
-        with suppress(ConditionNotMet):
+        with suppress(ConditionNotMet):  # a mismatch is a result, which the judge reads from the comparisons
             cluster.wait(message("the objects and data are back"), poll, seconds=QUERY_SETTLE_SECONDS)
-        return contents
+        return comparisons
 
     def _add_lab_failures(
         self, restore: RestoreObservation, accepted: Collection[Generation], first_step_index: int
     ) -> RestoreObservation:
         """Return `restore` with its `doubts`: the lab failures during its steps that could explain a bad result."""
-        failures = assess_restore(restore, accepted).failures
-        return replace(restore, doubts=find_lab_failures(self._context, failures, first_step_index))
+        failures = runs.assess_restore(restore, accepted).failures
+        return replace(restore, doubts=swarm_checks.find_lab_failures(self._context, failures, first_step_index))

@@ -1,7 +1,7 @@
 """Track which marks (objects created by a test) each manager's state directory and backup must or may contain.
 
 A test runs a sequence of operator actions (change, back up, restore, restart). Each change creates a named object, a
-mark, so a state is identified by its marks.
+mark, so a state is identified by its marks. Only the leader's marks are observed, so the others are known as bounds.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -45,9 +45,8 @@ class MarkBounds:
 class ExpectedDirectory:
     """The marks expected in a state directory or backup.
 
-    `is_consistent` says whether its log is certainly a prefix of the longest log. It becomes false for all managers
-    once two logs may have different entries at the same index and term. That is the case after a start for which the
-    model allows any outcome other than `ReplicaFate.ALIKE` (all managers end up with the same log).
+    `is_consistent` means that its Raft log is certainly a prefix of the longest log. It is false for all managers
+    once two logs may differ at the same index and term: after a start whose predicted logs need not all be alike.
     """
 
     mark_bounds: MarkBounds
@@ -97,8 +96,8 @@ class ExpectedStates:
         is_same_leader = observation.leader == self.last_observation.leader
         candidates = [name for name in self.directories if name != stopped_manager]
         # A new leader may show the state of any candidate. An unchanged leader must show its own.
-        state_owners = [observation.leader] if is_same_leader else candidates
-        bounds = [self.directories[name].mark_bounds for name in state_owners]
+        possible_sources = [observation.leader] if is_same_leader else candidates
+        bounds = [self.directories[name].mark_bounds for name in possible_sources]
         self._accept_leader_state(observation, bounds, followers_in_sync=self.is_consistent)
 
     def predict(self, logs: Mapping[str, LogPosition], model: RaftModel) -> Prediction:
@@ -110,28 +109,28 @@ class ExpectedStates:
         """Check the observation after a start of all managers against the prediction."""
         # The model names each state by the text of its bounds (see `predict`), so map the names back to bounds.
         bounds_by_name = {str(each.mark_bounds.describe()): each.mark_bounds for each in self.directories.values()}
-        eligible = [bounds_by_name[state_name] for state_name in sorted(prediction.possible_states)]
-        # An outcome is the state that wins and the `fate` of the logs. The followers are in sync only if every
-        # outcome whose state fits the observed marks leaves all logs alike.
+        allowed_states = [bounds_by_name[state_name] for state_name in sorted(prediction.possible_states)]
+        # A predicted outcome names the state that wins the election, and the logs' `fate`: ALIKE if all end up equal.
+        # The observed marks may fit several outcomes. The followers are surely in sync only if all of those are ALIKE.
         fitting_names = {name for name, bounds in bounds_by_name.items() if bounds.allows(observation.marks)}
         possible_fates = {each.fate for each in prediction.possible_outcomes if each.state_name in fitting_names}
-        are_logs_alike = possible_fates == {ReplicaFate.ALIKE}
-        self._accept_leader_state(observation, eligible, followers_in_sync=self.is_consistent and are_logs_alike)
+        logs_match = possible_fates == {ReplicaFate.ALIKE}
+        self._accept_leader_state(observation, allowed_states, followers_in_sync=self.is_consistent and logs_match)
 
     def _accept_leader_state(
-        self, observed: LeaderState, eligible: Sequence[MarkBounds], *, followers_in_sync: bool
+        self, observed: LeaderState, allowed_states: Sequence[MarkBounds], *, followers_in_sync: bool
     ) -> None:
-        """Check that the observed state is one of `eligible`, and propagate it to the followers.
+        """Check that the observed state is one of `allowed_states`, and propagate it to the followers.
 
         With `followers_in_sync`, each follower now has exactly the leader's marks. Otherwise its bounds are widened.
         """
         leader_state = MarkBounds.exactly(observed.marks)
-        if not any(bounds.allows(observed.marks) for bounds in eligible):
+        if not any(bounds.allows(observed.marks) for bounds in allowed_states):
             error = message(
                 "the leader, {leader}, shows {shown}; the model allows {allowed:or}",
                 leader=observed.leader,
                 shown=leader_state.describe(),
-                allowed=dict.fromkeys(bounds.describe() for bounds in eligible),
+                allowed=dict.fromkeys(bounds.describe() for bounds in allowed_states),
             )
             raise ClaimRefuted(error)
         for name, directory in self.directories.items():

@@ -1,7 +1,8 @@
 """Read the results of the last command in the reports directory of a shard (one part of a split run).
 
-That command is a drill, which stores one run, or a merge, which collects several. An attempt is the record of a
-command's start and end. A killed run leaves only a checkpoint with its results so far.
+That command is a drill, which stores one run, or a merge, which collects several. A killed run leaves only a
+checkpoint with its results so far. An attempt records a command's start and end; a directory may lack one. Each
+process also writes a stream (an event file), whose name includes a run id only if a merge copied it here.
 """
 
 import time
@@ -18,7 +19,7 @@ from swarmdrill._internal.reports.results.names import scenario_id_of, trial_lab
 from swarmdrill._internal.reports.results.records import CHECKPOINTS_DIR, StoredRun, read_run
 
 # The scenarios of `certify` and `upgrade`. Their verdicts need more than a status, so they cannot be merged as shards.
-_BATCH_SCENARIOS = ("procedure", "upgrade")
+_UNMERGEABLE_SCENARIOS = ("procedure", "upgrade")
 _ROUNDING_SECONDS = 1  # a run's times are stored in whole seconds
 
 
@@ -56,9 +57,9 @@ def read_shard_runs(directory: Path) -> Sequence[ShardRun | Message]:
     except UsageProblem as error:
         return [error.message]
     last_drill_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
-    if all(last_drill_start > each.stored.run.end_timestamp + _ROUNDING_SECONDS for each in runs):
+    if all(last_drill_start > each.stored.run.end_timestamp + _ROUNDING_SECONDS for each in runs):  # or no runs
         return [message("{directory}: a later run was interrupted before it stored any results", directory=directory)]
-    if any(scenario_id_of(record.name) in _BATCH_SCENARIOS for run in runs for record in run.stored.scenarios):
+    if any(scenario_id_of(record.name) in _UNMERGEABLE_SCENARIOS for run in runs for record in run.stored.scenarios):
         raise UsageProblem(
             message("{directory} is not a shard: run certify or upgrade with --shard", directory=directory)
         )
@@ -69,7 +70,7 @@ def _last_run_ids(directory: Path) -> Sequence[str]:
     """Return the last command's run ids: several for a merge, one for a drill, none if it failed early."""
     stored_ids = attempts.stored_run_ids(directory)  # oldest first
     attempt = attempts.read_last_attempt(directory)
-    if attempt is None:  # only a merge puts run ids into the names of event files (streams); else it was a drill
+    if attempt is None:  # merged streams show that it was a merge; without any, it was a drill
         merged_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(directory)} - {""}
         return sorted(merged_ids) or stored_ids[-1:]
     if attempt.command == attempts.MERGE_COMMAND and not owned_files.read_start_times(directory, include_merged=False):
@@ -87,14 +88,14 @@ def find_killed_run(directory: Path) -> ShardRun | None:
     try:
         stored = read_run(checkpoint)
         attempt = attempts.read_last_attempt(directory)
-    except UsageProblem:  # the run is still reported as missing
+    except UsageProblem:  # a damaged file; `read_shard_runs` then reports that there is no stored run
         return None
     has_later_command = attempt is not None and attempt.began > stored.run.start_timestamp + _ROUNDING_SECONDS
     return None if has_later_command else ShardRun(directory, stored)
 
 
 def list_failures_before_kill(killed_run: ShardRun) -> list[Message]:
-    """Return a message per failed scenario. Only names are used: a killed run's reports were not swept for secrets."""
+    """Return a message per failed scenario. Give only names: a killed run's reports may still contain secrets."""
     return [
         message("{directory}: {name} failed there before the run was killed", directory=killed_run.directory, name=name)
         for name, record in zip(killed_run.labels, killed_run.stored.scenarios, strict=True)
@@ -107,6 +108,7 @@ def is_failed_merge(directory: Path, max_age: timedelta) -> bool:
     last = attempts.read_last_attempt(directory)
     if last is None or time.time() - last.began > max_age.total_seconds():
         return False
+    # A merge that failed without collecting any complete run can only have found its failures in checkpoints.
     return last.command == attempts.MERGE_COMMAND and last.status == ExitStatus.FAILED and not last.runs
 
 

@@ -1,7 +1,8 @@
-"""Define the claims matrix: a row per claim (a public statement about Swarm), a column per lab setup, and cells that
-combine trials. A trial is one run of a scenario that checks the claim. It is outdated if the scenario or the claim has
-changed since. Its outcome is held, refuted or varied. Trials without such an outcome are not evidence.
-claims.toml gives each claim's expected outcome. The reference runs are earlier runs that new ones are compared with.
+"""Define the claims matrix: a row per claim (a public statement about Swarm) and a column per lab setup.
+
+A cell combines trials: runs of a scenario that checks the claim. A trial is evidence if the claim held, was refuted, or
+varied within it. It is outdated if the scenario or the claim has changed since. claims.toml gives each claim's
+expected outcome. The reference runs are earlier runs that new ones are compared with.
 """
 
 import re
@@ -64,7 +65,7 @@ class Column:
 def version_sort_key(version: str) -> tuple[tuple[int, int, str], ...]:
     """Return a sort key: 20.10.5 before 20.10.24, and 28.0.0-rc1 after 28.0.0, which is close enough."""
     parts = re.findall(r"\d+|[^\d.]+", version, re.ASCII)
-    return tuple((1, int(part), "") if part.isdigit() else (0, 0, part) for part in parts)
+    return tuple((1, int(part), "") if part.isdigit() else (0, 0, part) for part in parts)  # (is number, number, text)
 
 
 @dataclass(frozen=True)
@@ -108,7 +109,7 @@ class Cell:
 
     @property
     def depends_on_scenario(self) -> bool:
-        """Whether results differ between scenarios but never within one. That is not chance, so it has no share."""
+        """Whether results differ between scenarios but never within one, so that the scenario decides, not chance."""
         with_evidence = [scenario.counts for scenario in self.scenarios if scenario.counts.evidence_count]
         return self.finding is CellFinding.VARIED and all(counts.is_unanimous for counts in with_evidence)
 
@@ -182,7 +183,7 @@ class ClaimRow:
             with_evidence = [each for each in scenarios if each.counts.evidence_count]
             candidates += sorted(with_evidence, key=_share_held, reverse=True)
         if self.claim.kind == "trouble":  # a known issue, for which "held" means reproduced
-            candidates.sort(key=lambda each: each.counts.held == 0)  # stable, so ties keep the order above
+            candidates.sort(key=lambda each: each.counts.held == 0)  # reproduced ones first; ties keep their order
         return candidates
 
     @property
@@ -195,7 +196,7 @@ class ClaimRow:
     def never_varied(self) -> bool:
         """Whether the claim is expected to vary somewhere, yet all stored trials have the same outcome."""
         counts = self.varying_counts
-        is_expected_to_vary = Outcome.VARIED in (self.claim.expected, *self.claim.expected_on.values())
+        is_expected_to_vary = Outcome.VARIED in (self.claim.expected, *self.claim.expected_on.values())  # on any setup
         varied_within_a_trial = counts.varied > 0
         varied_between_trials = counts.held > 0 and counts.refuted > 0
         return is_expected_to_vary and not varied_within_a_trial and not varied_between_trials

@@ -1,4 +1,7 @@
-"""Write a certificate's files, and read the history: the earlier certificates in a reports directory."""
+"""Write a certificate's files, and read the history: the earlier certificates in a reports directory.
+
+A pass has the verdict RESTORES. It is complete if the run skipped none of the drill file's disasters (`left_out`).
+"""
 
 import hashlib
 import json
@@ -88,7 +91,7 @@ def read_certificate_history(
             certificates.append(CERTIFICATE_ADAPTER.validate_python(statement.certificate))
         except signature.SignedWithOtherKey as error:
             other_key_notes.append(message("{file}: {why}", file=path, why=summarize_error(error)))
-            stored_digests.add(json_digest or "")
+            stored_digests.add(json_digest or "")  # unverified, but a later certificate may refer to it
         except signature.NotAuthentic as error:
             problems.append(message("{file}: {why}", file=path, why=summarize_error(error)))
         except ValidationError as invalid:
@@ -109,10 +112,9 @@ def read_certificate_history(
 def find_chain_gaps(certificates: Sequence[Certificate], digests: Collection[str]) -> Iterator[Message]:
     """Report each certificate that is missing between two others. `previous` holds a predecessor's digest.
 
-    `certificates` are those of one key, oldest first; older ones may have been pruned. `digests` has the SHA-256 of
-    every stored certificate, whoever signed it.
+    `certificates` have one signer and are sorted oldest first. `digests` are of all stored ones, whoever signed them.
     """
-    # The oldest certificates (several, if issued at once) may lack their predecessors. That is pruning, not a gap.
+    # The predecessors of the oldest certificates (several, if issued at once) may have been pruned. That is no gap.
     may_be_pruned = {each.previous for each in certificates if each.issued == certificates[0].issued}
     for each in certificates:
         if each.previous and each.previous not in digests and each.previous not in may_be_pruned:
@@ -139,22 +141,19 @@ def _history_files(directory: Path) -> Sequence[Path]:
 def find_removed_disasters(
     certificates: Iterable[Certificate], *directories: Path
 ) -> Mapping[str, Sequence[DisasterName]]:
-    """Return, by drill name, the disasters that were removed from each drill file since its last complete pass.
-
-    A complete pass has the verdict RESTORES and skipped no disaster (`left_out`). `directories` hold the history.
-    """
-    unmatched_by_name = {each.name: each for each in certificates}  # each stays until its last pass is found
+    """Return, by drill name, the disasters removed from each drill since its last complete pass in `directories`."""
+    pending_by_name = {each.name: each for each in certificates}  # those whose last complete pass is not found yet
     removed = {}
     for earlier in _read_newest_first(directories):
-        if not unmatched_by_name:
+        if not pending_by_name:
             break
-        current = unmatched_by_name.get(earlier.name)
-        if current is None or earlier == current or earlier.issued > current.issued:
+        current = pending_by_name.get(earlier.name)
+        if current is None or earlier == current or earlier.issued > current.issued:  # not a predecessor
             continue
         if earlier.verdict is DrillVerdict.RESTORES and not earlier.left_out:
             still_listed = {each.disaster for each in current.disasters} | set(current.left_out)
             removed[earlier.name] = [each.disaster for each in earlier.disasters if each.disaster not in still_listed]
-            del unmatched_by_name[earlier.name]
+            del pending_by_name[earlier.name]
     return removed
 
 
@@ -168,8 +167,8 @@ def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
 def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:
     """Return each drill's newest passing certificate, or None, by name. `certificates` are sorted oldest first.
 
-    A pass counts only if it skipped (`left_out`) no disaster or fault, and tested every disaster that the drill file
-    listed at its last complete pass. So after a disaster is removed from the file, only the second pass counts.
+    A pass counts only if it skipped no disaster or fault, and tested every disaster of the complete pass before it.
+    So the first pass after a disaster was removed from the drill file does not count, but the second does.
     """
     newest_pass: dict[str, Certificate | None] = {each.name: None for each in certificates}
     required_disasters: dict[str, set[DisasterName]] = {}

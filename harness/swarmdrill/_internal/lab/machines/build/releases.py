@@ -1,6 +1,7 @@
 """Look up releases: the Docker versions that nodes can have.
 
-A release comes from a catalogue (the built-in `engines.toml` or the user's) or from Docker's apt repository.
+A release comes from a catalogue (the built-in `engines.toml` or the user's), from Docker's apt repository, or from a
+custom engine: files that the user supplied, stored with a one-entry catalogue in `engines_directory()/VERSION+DIGEST`.
 """
 
 import hashlib
@@ -20,11 +21,10 @@ from swarmdrill._internal.lab.machines.build import docker_repository
 
 CATALOGUE = Path(__file__).parents[1] / "nodes" / "engines.toml"
 USER_CATALOGUE = "engines.toml"  # in the project directory
-# A directory with an empty file for each version from Docker's repository that was used here.
-_USED_VERSIONS_DIRECTORY = "from-docker"
+_USED_VERSIONS_DIRECTORY = "from-docker"  # has an empty file for each version that was used from Docker's repository
 # Selects Docker's own build of a version that a catalogue also has, as in `28.5.2+docker`.
 DOCKER_BUILD_SUFFIX = "+docker"
-_FIELDS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files", "base", "origin", "archive"})
+_ENTRY_KEYS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files", "base", "origin", "archive"})
 
 
 @dataclass(frozen=True)
@@ -93,12 +93,13 @@ def engines_directory() -> Path:
 
 
 def known_releases() -> dict[str, EngineRelease]:
-    """Return the engines that are defined or were used here, by name. The user's own override the catalogue."""
+    """Return by name the catalogues' releases, the custom engines, and Docker's builds used on this computer."""
     custom = {}
-    for file in sorted(engines_directory().glob(f"*+*/{USER_CATALOGUE}")):  # a custom engine is named VERSION+DIGEST
+    for file in sorted(engines_directory().glob(f"*+*/{USER_CATALOGUE}")):
         custom.update(_read_catalogue(file))
     releases = {**builtin_releases(), **user_releases(), **custom}
-    for name in sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS_DIRECTORY}/*")):
+    used_versions = sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS_DIRECTORY}/*"))
+    for name in used_versions:
         if _is_docker_repository_name(name) and name not in releases:
             releases[name] = _release_from_docker_repository(name)
     return releases
@@ -112,10 +113,7 @@ def remember_release(release: EngineRelease) -> None:
 
 
 def resolve_version(name: str) -> str:
-    """Return the release name for a version such as `v28.5.2`, a package version, or a unique prefix such as `28`.
-
-    Any other name is returned unchanged.
-    """
+    """Return the release name for `v28.5.2`, a package version or a unique prefix like `28`; else return `name`."""
     catalogue = {**builtin_releases(), **user_releases()}
     # Extract 28.5.2 from `v28.5.2`, `28.5.2+docker`, or Debian package versions (`5:28.5.2-1`, `28.5.2+dfsg1`).
     match = re.fullmatch(r"(?:v|\d+:)?(\d+(?:\.\d+){0,2})(?:\+docker|(?:\+dfsg|[-~]\d)\S*)?", name)
@@ -123,19 +121,20 @@ def resolve_version(name: str) -> str:
         return name
     version = match[1]
     wants_docker_build = name.endswith(DOCKER_BUILD_SUFFIX)
-    if docker_repository.is_full_version(version):  # the suffix is needed only to bypass a catalogue's entry
-        return f"{version}{DOCKER_BUILD_SUFFIX}" if wants_docker_build and version in catalogue else version
+    if docker_repository.is_full_version(version):
+        needs_suffix = wants_docker_build and version in catalogue  # otherwise the plain version means Docker's build
+        return f"{version}{DOCKER_BUILD_SUFFIX}" if needs_suffix else version
     if wants_docker_build:  # a prefix cannot select one of Docker's builds
         return name
-    # Expand a prefix. Try the catalogues alone first, so that engines that were used here cannot make it ambiguous.
+    # Expand a prefix. Try the catalogues alone first, so that other engines used earlier cannot make it ambiguous.
     prefix = f"{version}."
-    matches = [each for each in catalogue if each == version or each.startswith(prefix)]
-    matches = matches or [each for each in known_releases() if each.startswith(prefix)]
+    catalogue_matches = [each for each in catalogue if each == version or each.startswith(prefix)]
+    matches = catalogue_matches or [each for each in known_releases() if each.startswith(prefix)]
     return matches[0] if len(matches) == 1 else name
 
 
 def find_release(name: str) -> EngineRelease:
-    """Look a name up in the user's engines, the catalogue, then Docker's repository. Raises UsageProblem."""
+    """Look a name up in the custom engines, the catalogues, then Docker's repository. Raises UsageProblem."""
     file = engines_directory() / name / USER_CATALOGUE
     is_custom_engine = "+" in name and file.is_file()
     releases = _read_catalogue(file) if is_custom_engine else {**builtin_releases(), **user_releases()}
@@ -174,19 +173,19 @@ def _release_from_docker_repository(name: str) -> EngineRelease:
 def _read_catalogue(file: Path) -> dict[str, EngineRelease]:
     try:
         document = load_toml(file)
-        return {version: _parse_release(file, version, entry) for version, entry in document["engine"].items()}
+        return {name: _parse_release(file, name, entry) for name, entry in document["engine"].items()}
     except (KeyError, AttributeError, TypeError):
         example = '[engine."28.1.1"]'
         problem = message("{file}: each engine must be a TOML table, such as {table}", file=file, table=example)
         raise UsageProblem(problem) from None
 
 
-def _parse_release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineRelease:
+def _parse_release(file: Path, name: str, entry: Mapping[str, Any]) -> EngineRelease:
     def entry_error(reason: str) -> UsageProblem:
-        return UsageProblem(message("{file}: engine {version}: {what}", file=file, version=version, what=reason))
+        return UsageProblem(message("{file}: engine {version}: {what}", file=file, version=name, what=reason))
 
-    if unknown := sorted(entry.keys() - _FIELDS):
-        raise entry_error(f"unknown field {unknown[0]}; the valid fields are {', '.join(sorted(_FIELDS))}")
+    if unknown := sorted(entry.keys() - _ENTRY_KEYS):
+        raise entry_error(f"unknown field {unknown[0]}; the valid fields are {', '.join(sorted(_ENTRY_KEYS))}")
     if not isinstance(entry.get("suite"), str):
         raise entry_error("suite is missing: set it to the nodes' Debian release, such as trixie")
     if not re.fullmatch(r"[a-z][a-z0-9-]*", entry["suite"]):
@@ -194,14 +193,15 @@ def _parse_release(file: Path, version: str, entry: Mapping[str, Any]) -> Engine
     packages = entry.get("packages", [])
     if not isinstance(packages, list) or not all(isinstance(each, str) for each in packages):
         raise entry_error('packages must be a list of names: ["docker-ce"]')
-    if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository", "base", "origin")):
+    if not all(isinstance(entry.get(key, ""), str) for key in ("files", "repository", "base", "origin")):
         raise entry_error("files, repository and base must be strings")
     archive = entry.get("archive", "")
     if not isinstance(archive, str) or not re.fullmatch(r"(https?://\S+)?", archive):
         raise entry_error("archive must be the HTTP or HTTPS URL of a Debian archive")
     repository = entry.get("repository", "")
-    apt_options, _, _ = repository.partition("]")
-    if repository and ("signed-by=" not in repository or re.search("trusted=|allow-", apt_options)):
+    apt_options, _, _ = repository.partition("]")  # the line is `deb [OPTIONS] URL SUITE COMPONENT`
+    may_skip_signature_check = re.search("trusted=|allow-", apt_options)
+    if repository and ("signed-by=" not in repository or may_skip_signature_check):
         raise entry_error("its repository has to be signed: deb [signed-by=KEY] URL SUITE COMPONENT")
     files = file.parent / entry["files"] if "files" in entry else None
     if files is not None and not (list(files.glob("*.deb")) or (files / "dockerd").is_file()):
@@ -209,7 +209,7 @@ def _parse_release(file: Path, version: str, entry: Mapping[str, Any]) -> Engine
     if not packages and files is None:
         raise entry_error("there is nothing to install: set packages or files")
     return EngineRelease(
-        version=version.partition("+")[0],
+        version=name.partition("+")[0],  # without a custom engine's digest
         suite=entry["suite"],
         packages=tuple(packages),
         expired_release_ok=entry.get("expired_release_ok", False),
@@ -217,7 +217,7 @@ def _parse_release(file: Path, version: str, entry: Mapping[str, Any]) -> Engine
         files=files,
         content=directory_digest(files) if files else "",
         base=entry.get("base", ""),
-        name=version,
+        name=name,
         origin=entry.get("origin", ""),
         archive=archive,
     )
