@@ -1,10 +1,10 @@
 """Build the coverage table, which has one row for each image and store (volume or bind mount). A row says restored,
 lost, excluded, not checked (no evidence either way) or not exercised (the drill did not test its restore).
 
-A checkpoint is the observation after a backup or the restore. A copy is the live store on one node, not a backup of it.
-The baseline is the state at the last backup, and an original is a copy at that time. A store is "listed" if it is under
-`data:` in drill.yaml. A query is a command that prints an application's data. The marker is a file with random content
-that the drill puts in a store. A stand-in is a stub that replaces a service whose image the lab does not have.
+A checkpoint pairs the observation after a backup or the restore with the baseline: the state at the last backup.
+A copy is the live store on one node, not a backup of it. An original is a copy as it was in the baseline.
+A store is "listed" if it is under `data:` in drill.yaml. A query is a command that prints an application's data.
+The marker is a file with random content that the drill puts in a store. A stand-in replaces an image that is missing.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -56,8 +56,7 @@ def find_unproven_data(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
     if not checkpoints:
         return
     data = checkpoints[-1].baseline.data
-    destroyed_stores = [store for store in data.stores if store.is_listed and data.destroyed_copies(store)]
-    for store in destroyed_stores:
+    for store in [each for each in data.stores if each.is_listed and data.destroyed_copies(each)]:
         status, why = _store_status(store, checkpoints)
         if status is Coverage.NOT_CHECKED:
             text = message("{name}: {why}", name=str(store), why=why)
@@ -79,9 +78,9 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     if why := _unchecked_reason(store, last):
         return Coverage.NOT_CHECKED, why
     data = last.baseline.data
-    if not any(each.written for each in data.original_copies(store)):  # only for an anonymous volume
+    if not any(each.written for each in data.original_copies(store)):  # `written` is False only in an anonymous volume
         return Coverage.NOT_EXERCISED, message("The application wrote nothing to it")
-    if data.survived is None:  # no restore has begun, so the last checkpoint is that of a backup
+    if data.survived is None:  # it is recorded when the restore begins, so the drill ended after a backup
         return Coverage.NOT_EXERCISED, message("Its tasks still have it, but no restore was tested")
     survivors = data.survived.get(store.name, ())  # the nodes whose copy the disaster spared
     survival_note = message("It was in place on {machines:,} before the restore began", machines=survivors)
@@ -89,7 +88,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     if not destroyed:
         return Coverage.NOT_EXERCISED, survival_note
     find_status = _status_by_files if store.compares_files else _status_by_queries
-    status, detail = find_status(store, _restrict_to_originals(last, destroyed))  # a survivor proves no restore
+    status, detail = find_status(store, _restrict_to_originals(last, destroyed))  # judge only the destroyed
     if status is Coverage.RESTORED and survivors:  # only a partial proof: the other copies were never destroyed
         restored = message("It was restored on {machines:,}", machines=[each.machine for each in destroyed])
         return Coverage.NOT_EXERCISED, join_messages([survival_note, restored])
@@ -108,7 +107,7 @@ def _unchecked_reason(store: Store, checkpoint: Checkpoint) -> str:
         return store.unsupported
     if not data.original_copies(store):
         return message("No node has it")
-    if store.policy == "query" and not data.has_query(store):
+    if store.policy == "query" and not data.has_query(store):  # only a query checks it, and none gave a result
         problems = (each.problem for each in data.queries.values() if each.covers(store))
         return next(problems, message("Its query did not run, because a stand-in or no task mounts it"))
     findings = compare_store(store, checkpoint.baseline, checkpoint.observation)
@@ -131,7 +130,7 @@ def _status_by_queries(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, 
 
 
 def _is_read_by_application(store: Store, original: NodeCopy, checkpoint: Checkpoint) -> bool:
-    """Whether a query or a content probe (a request for a known page) shows that the application has read this copy."""
+    """Return whether a query or a content probe (a request for a known page) shows that this copy was read."""
     result_by_probe = checkpoint.observation.probes or {}
     service_by_probe = checkpoint.baseline.data.probes
     results = [result_by_probe.get(name) for name, service in service_by_probe.items() if service in original.services]
@@ -150,11 +149,12 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
     if not any(each.kind == "marker" or each.inherited for each in stable_groups):
         why = message("Its image or application may have recreated the files. List it under data.")
         return Coverage.NOT_CHECKED, why
-    in_use = list(copies_in_use(store, baseline, now))
+    in_use = list(copies_in_use(store, baseline, now))  # each original, with its service and the copy that it uses now
     originals = [original for original, _service, _copy in in_use]
-    # `elsewhere` is set if an original held only the marker while its service wrote to other places.
-    if data_places := sorted({place for original in originals for place in original.elsewhere}):
-        why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=data_places)
+    # The wrong store may be listed: `elsewhere` says where a service wrote while the store held only the marker.
+    places = sorted({place for original in originals for place in original.elsewhere})
+    if places:
+        why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=places)
         return Coverage.NOT_CHECKED, why
     if not any(each.kind == "file" for each in file_groups):
         return Coverage.RESTORED, message("It held only the drill's marker")
@@ -189,7 +189,7 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
             return Coverage.NOT_CHECKED, finding.why
         if isinstance(finding, Reason) and finding.subject == image:
             return Coverage.LOST, finding.text
-    if image not in data.lost_images:  # the disaster did not destroy it
+    if image not in data.lost_images:  # `lost_images` are those that the disaster destroyed, restored or not
         return Coverage.NOT_EXERCISED, message("The nodes kept it, or the lab supplied it again")
     services = checkpoint.observation.services or {}
     image_services = [services[name] for name in service_names if name in services]

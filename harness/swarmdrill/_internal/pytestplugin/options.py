@@ -1,8 +1,8 @@
 """Add swarmdrill's options to pytest as `--swarmdrill-NAME`, and as the unprefixed `--NAME` if that is free.
 
-Pytest asks plugins for their options before it loads any conftest.py, and aborts if two have the same name. So these
-options are added late, after those of the other plugins and the first conftest files. A deeper conftest.py is loaded
-later still, so an unprefixed name is added only if the command line uses it.
+Pytest aborts if two options have the same name, so the unprefixed names must give way to those of others. Hence our
+options are added late: after those of other plugins and of the conftest files that pytest loads at startup. A conftest
+in a subdirectory is loaded later still, so an unprefixed name is also left free unless the command line uses it.
 """
 
 import argparse
@@ -61,7 +61,7 @@ def pytest_load_initial_conftests(
 
 
 def _unused_unprefixed_names(args: Sequence[str]) -> set[str]:
-    """Return the unprefixed names that the command line does not use. `--help` and `@FILE` count as using all."""
+    """Return the unprefixed names that `args` do not use; none for `--help` or `@FILE` (a file of more arguments)."""
     if any(argument in ("-h", "--help") or argument.startswith("@") for argument in args):
         return set()
     return set(_UNPREFIXED_NAMES.values()) - {argument.partition("=")[0] for argument in args}
@@ -70,7 +70,7 @@ def _unused_unprefixed_names(args: Sequence[str]) -> set[str]:
 def _add_options(parser: pytest.Parser, *, unused_names: set[str]) -> None:
     """Add all options in one group, leaving out names that are already registered or are listed in `unused_names`."""
     group = parser.getgroup("swarmdrill", localized(message("the lab that scenarios run on")))
-    unavailable = _registered_names(parser).keys() | unused_names  # a deeper conftest.py may want an unused name
+    unavailable = _registered_names(parser).keys() | unused_names  # a later conftest.py may want an unused name
     for option in OPTIONS:
         names = [name for name in (option.flag, option.prefixed_flag) if name not in unavailable]
         if option.is_flag:
@@ -86,26 +86,26 @@ def _add_options(parser: pytest.Parser, *, unused_names: set[str]) -> None:
     group.addoption(*names, dest=SCENARIO_DEST, metavar="ID", action=_Append, default=[], help=localized(scenario_help))
 
 
-class _RecordsSpelling(argparse.Action):
+class _RecordsTypedName(argparse.Action):
     """An argparse action that also stores which of the option's two names the user typed."""
 
     def __call__(
         self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, values: Any, typed: str | None = None
     ) -> None:
         super().__call__(parser, namespace, values, typed)
-        setattr(namespace, _spelling_attribute(self.dest), typed)
+        setattr(namespace, _typed_name_attribute(self.dest), typed)
 
 
-class _Store(_RecordsSpelling, argparse._StoreAction): ...
+class _Store(_RecordsTypedName, argparse._StoreAction): ...
 
 
-class _StoreTrue(_RecordsSpelling, argparse._StoreTrueAction): ...
+class _StoreTrue(_RecordsTypedName, argparse._StoreTrueAction): ...
 
 
-class _Append(_RecordsSpelling, argparse._AppendAction): ...
+class _Append(_RecordsTypedName, argparse._AppendAction): ...
 
 
-def _spelling_attribute(dest: str) -> str:
+def _typed_name_attribute(dest: str) -> str:
     return f"{dest}_spelling_attribute"  # where the parsed options hold the name that the user typed
 
 
@@ -121,13 +121,13 @@ def option_display_name(config: pytest.Config, dest: str) -> str:
     """Return an option's name for messages: as the user set it, else unprefixed if swarmdrill owns that name."""
     unprefixed = _UNPREFIXED_NAMES[dest]
     owns_unprefixed = _registered_names(config._parser).get(unprefixed) in (dest, None)  # None: nobody registered it
-    default_name = unprefixed if owns_unprefixed else f"--{dest.replace('_', '-')}"
-    typed_name: str | None = getattr(config.option, _spelling_attribute(dest), None)
+    default_name = unprefixed if owns_unprefixed else f"--{dest.replace('_', '-')}"  # `dest` starts with `swarmdrill_`
+    typed_name: str | None = getattr(config.option, _typed_name_attribute(dest), None)
     return option_origins(config).get(dest) or typed_name or default_name
 
 
 def _registered_names(parser: pytest.Parser) -> dict[str, str]:
-    """Return the `dest` of every registered option name. Pytest 8 detects duplicates only when it parses."""
+    """Map every registered option name to its `dest`. Pytest 8 itself reports a duplicate too late, while parsing."""
     groups = [*parser._groups, parser._anonymous]
     return {name: option.dest for group in groups for option in group.options for name in option.names()}
 
@@ -142,13 +142,12 @@ def _exclude_option_values_from_paths(config: pytest.Config, args: Sequence[str]
     if not values:
         return
     guessed_paths = config.known_args_namespace.file_or_dir  # pytest's own list, which is changed in place below
-    test_paths = list(guessed_paths)  # becomes the arguments that are certainly paths
-    for value in values:
-        if value in test_paths:
-            test_paths.remove(value)
+    certain_paths = list(guessed_paths)
+    for value in values:  # remove one occurrence each: the same word may also be given as a real path
+        if value in certain_paths:
+            certain_paths.remove(value)
     directory = config.invocation_params.dir
-    ambiguous_values = [value for value in values if value in guessed_paths and Path(directory, value).exists()]
-    if ambiguous_values and not test_paths:
-        # The user may have named no path at all, so also search where pytest does by default.
-        test_paths = config.getini("testpaths") or [str(directory)]
-    guessed_paths[:] = [*test_paths, *ambiguous_values]
+    possible_paths = [value for value in values if value in guessed_paths and Path(directory, value).exists()]
+    if possible_paths and not certain_paths:  # the user may have named no path, so also search pytest's default ones
+        certain_paths = config.getini("testpaths") or [str(directory)]
+    guessed_paths[:] = [*certain_paths, *possible_paths]

@@ -1,4 +1,4 @@
-"""Build the pytest arguments for a drill, on this host or on a remote worker."""
+"""Build the command line with which `swarmdrill drill` runs scenarios in pytest, here or on a remote worker."""
 
 import ast
 import os
@@ -17,7 +17,7 @@ from swarmdrill._internal.base.settings import OPTIONS, Option, Settings
 from swarmdrill._internal.reports import owned_files
 
 OVERRIDABLE_FIXTURES = {"procedure", "stack"}  # a project's conftest.py may override these for the built-in scenarios
-# For scenarios without Hypothesis: its plugin imports the whole library for the summary, which takes over a second.
+# Saves over a second if no scenario uses Hypothesis, whose plugin imports the whole library to print its summary.
 DISABLE_HYPOTHESIS_OPTION = "-pno:hypothesispytest"
 # Use the same name as the checkout's conftest.py, so that pytest loads the plugin only once.
 _LOAD_PLUGIN = ("-p", "swarmdrill._internal.pytestplugin.hooks")
@@ -28,19 +28,19 @@ def pytest_arguments(
 ) -> list[str]:
     """Return pytest's arguments: the settings, `user_argv`, and `scenarios` unless the user names files.
 
-    An origin is a `DEST=SOURCE` string, with which error messages name the flag, variable or ini key that the user set.
-    `selection` maps each option that selects scenarios to its origin, as in
-    `{"--swarmdrill-scenario=full-flow": "swarmdrill_scenario=--scenario"}`.
+    `selection` maps each pytest option that selects scenarios to its origin, which lets error messages name what the
+    user typed. For example, `{"--swarmdrill-scenario=full-flow": "swarmdrill_scenario=--scenario"}`. An origin has the
+    form `DEST=SOURCE`: the option's argparse `dest`, and the flag, environment variable or ini key that set it.
 
     Named files run with their project's pytest configuration. Built-in scenarios ignore that configuration, except for
     the fixture overrides in the project's conftest.py.
     """
     user_argv = list(user_argv)
     origin_by_option = {**_settings_as_options(settings), **selection}
-    # A setting that the user set to its default gets no option. Its origin is still passed, which tells the plugin to
-    # use the default, whatever the environment and ini files say.
-    explicit_origins = [_origin_argument(each, settings) for each in OPTIONS if each.name in settings.named]
-    origins = [*explicit_origins, *origin_by_option.values()]
+    # Pass an origin even for a setting that the user set to its default value, and that therefore gets no option.
+    # The origin alone tells the plugin to use the default, whatever the environment and ini files say.
+    explicit_settings = [each for each in OPTIONS if each.name in settings.named]
+    origins = [_format_origin(each, settings) for each in explicit_settings] + list(origin_by_option.values())
     user_paths = paths_in_arguments(user_argv)
     root = _find_rootdir(user_paths) if user_paths else scenarios.parent
     builtin_scenario_options = [
@@ -53,11 +53,12 @@ def pytest_arguments(
         *(f"--rootdir={root}", f"--confcutdir={root}", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_LOAD_PLUGIN),
         *("-o", f"swarmdrill_origins={shlex.join(origins)}"),
-        # This command has already imported modules whose asserts pytest would rewrite. None is a scenario.
+        # Pytest cannot rewrite asserts in modules that this command has imported. That is harmless: none is a scenario.
         *("-W", "ignore:Module already imported so cannot be rewritten:pytest.PytestAssertRewriteWarning"),
     ]
     user_options = {word.partition("=")[0] for word in user_argv}
-    if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):  # write our own report
+    # Write a JUnit report, unless no test will run or the user has asked for their own.
+    if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):
         junit_file = owned_files.junit_file_path(settings.reports_dir)
         base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
     default_paths = [] if user_paths else [str(scenarios)]
@@ -65,10 +66,10 @@ def pytest_arguments(
 
 
 def _import_mode_option(user_paths: Sequence[Path]) -> tuple[str, ...]:
-    """Return the option for importlib mode if the built-in scenarios run, or if two named files have the same name."""
+    """Use importlib mode, which allows test files with equal names, for such files and for the built-in scenarios."""
     files = {file for path in user_paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])}
-    has_unique_names = len({file.name for file in files}) == len(files)
-    return () if user_paths and has_unique_names else ("--import-mode=importlib",)
+    has_duplicate_names = len({file.name for file in files}) < len(files)
+    return ("--import-mode=importlib",) if has_duplicate_names or not user_paths else ()
 
 
 def _conftest_option(file: Path, root: Path) -> tuple[str, ...]:
@@ -84,7 +85,7 @@ def _conftest_option(file: Path, root: Path) -> tuple[str, ...]:
 
 
 def _possible_fixture_names(module: ast.Module) -> Iterator[str]:
-    """Yield a module's function names, imported names and `name=` arguments."""
+    """Yield every name that could be a fixture's: that of a function, of an import, or in `@fixture(name=...)`."""
     for node in ast.walk(module):
         match node:
             case ast.FunctionDef(name=name) | ast.alias(asname=str(name)) | ast.alias(name=name):
@@ -94,7 +95,7 @@ def _possible_fixture_names(module: ast.Module) -> Iterator[str]:
 
 
 def _find_rootdir(user_paths: Sequence[Path]) -> Path:
-    """Return pytest's rootdir: the repository of the project and the named files, else their common directory.
+    """Return pytest's rootdir: the Git repository that holds the project and `user_paths`, else their common parent.
 
     Files outside the rootdir can get duplicate node ids, and no conftest.py above it is read.
     """
@@ -115,15 +116,15 @@ def paths_in_arguments(user_argv: Sequence[str]) -> list[Path]:
 
 
 def _settings_as_options(settings: Settings) -> dict[str, str]:
-    """Map each non-default setting's pytest option, prefixed to avoid other plugins' options, to its origin."""
+    """Map the pytest argument of each non-default setting, such as `--swarmdrill-engine=26.1.5`, to its origin."""
     origin_by_option = {}
     for option, text in non_default_settings(settings).items():
         argument = option.prefixed_flag if option.is_flag else f"{option.prefixed_flag}={text}"
-        origin_by_option[argument] = _origin_argument(option, settings)
+        origin_by_option[argument] = _format_origin(option, settings)
     return origin_by_option
 
 
-def _origin_argument(option: Option, settings: Settings) -> str:
+def _format_origin(option: Option, settings: Settings) -> str:
     """Return `DEST=SOURCE`, which tells the plugin where the user set an option: `swarmdrill_keep=SWARMDRILL_KEEP`."""
     return f"{option.dest}={settings.origin[option.name]}"
 
@@ -133,7 +134,7 @@ def non_default_settings(settings: Settings) -> dict[Option, str]:
     values: dict[Option, str] = {}
     for option in OPTIONS:
         value = getattr(settings, option.name)
-        if isinstance(value, tuple):  # the client's extra packages; `yes` asks for a client without any
+        if isinstance(value, tuple):  # only the client machine's packages; `yes` means a client with no extras
             value = ",".join(value) or "yes"
         if option.is_flag and value:
             values[option] = "yes"

@@ -59,12 +59,12 @@ class DockerInstaller:
     """Installs Docker's packages on a drill's nodes, or replaces the nodes if they cannot take the packages."""
 
     context: DrillContext
-    engine_by_node: dict[str, str]  # a node's entry is empty after a failed installation
-    daemon_json: str = ""
-    unlock_key: str = field(default="", repr=False)
-    workarounds: list[Message] = field(default_factory=list)
+    engine_by_node: dict[str, str]  # the installed release by node name; empty after a failed installation
+    daemon_json: str = ""  # the content of the user's daemon.json
+    unlock_key: str = field(default="", repr=False)  # empty if the swarm has no autolock
+    workarounds: list[Message] = field(default_factory=list)  # what was done to get past Docker's bugs, for the report
     prepare_replacement: Callable[[Machine], None] | None = None  # configures a new node while its Docker is stopped
-    image_tracker: ImageTracker | None = None  # supplies the images that a change loses
+    image_tracker: ImageTracker | None = None  # reloads the images that an engine change makes a node lose
 
     @property
     def cluster(self) -> Cluster:
@@ -75,7 +75,7 @@ class DockerInstaller:
         replacement_reason = self.stage_packages(machines, engine)
         if self.image_tracker:
             self.image_tracker.refresh(machines)
-        # Read elections from the logs of the unchanged managers. If all are changed, use theirs: the logs survive.
+        # Time elections by the logs of the managers that stay up. If none does, use all: their logs survive the change.
         watched_managers = [each for each in self.cluster.managers if each not in machines] or self.cluster.managers
         watch = LeaderWatch.start(watched_managers)
         started_at = time.monotonic()
@@ -85,8 +85,9 @@ class DockerInstaller:
                 self._replace_nodes(machines, engine)
             else:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
-                # If the swarm ran undisturbed during the installation, measure the leaderless time only from here.
-                has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)  # `taken`: its faults
+                # The leaderless time counts from the watch's start. If installing stopped no engine (`taken` holds a
+                # machine's injected faults) and caused no election, the outage is yet to come, so start again.
+                has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)
                 if not has_stopped_engine and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
                 self.restart(machines)
@@ -125,11 +126,11 @@ class DockerInstaller:
             scp = ("scp", "-F", str(machine.remote.ssh_config))
             programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
         current_engine = self.engine_by_node[machine.name]
-        if current_engine and releases.find_release(current_engine).programs:  # its directory of static binaries
+        if current_engine and releases.find_release(current_engine).programs:  # set only for static binaries
             return message("the current engine was installed from static binaries")
         why = message("check that the packages can be installed")
         simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
-        if not simulation.exit_status:
+        if simulation.exit_status == 0:
             return NO_MESSAGE
         dependency_errors = [" ".join(line.split()) for line in simulation.stdout.splitlines() if "Depends:" in line]
         error = dependency_errors[0] if dependency_errors else simulation.stderr.strip()
@@ -141,13 +142,11 @@ class DockerInstaller:
         if parse_version(engine) < parse_version(self.engine_by_node[machine.name]):
             # Downgrading containerd orphans running containers (docs/findings.md), so keep Docker stopped meanwhile.
             machine.stop_docker()
-            line = (
-                f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY_RC_PATH}; chmod +x {_POLICY_RC_PATH}; "
-                f"trap 'rm {_POLICY_RC_PATH}' EXIT; {line}"
-            )
+            forbid_service_starts = f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY_RC_PATH}; chmod +x {_POLICY_RC_PATH}"
+            line = f"{forbid_service_starts}; trap 'rm {_POLICY_RC_PATH}' EXIT; {line}"
         self.engine_by_node[machine.name] = ""  # the version is unknown unless apt succeeds
         result = machine.run(line, why=message("replace the packages"), check=False, timeout=INSTALL_SECONDS)
-        if result.exit_status:
+        if result.exit_status != 0:
             error = _last_line(result.stderr or result.stdout)
             error_type = LabBroken if _LAB_FAULT_PATTERN.search(result.stdout + result.stderr) else ConditionNotMet
             raise error_type(message("{machine} reported: {words}", machine=machine, words=error))
@@ -181,7 +180,7 @@ class DockerInstaller:
                 error = _last_line(machine.engine_log(0))
                 text = message("Docker does not start on {machine}: {words}", machine=machine, words=error)
                 raise ConditionNotMet(text)
-            if not self.unlock_key or machine not in self.cluster.managers:
+            if not self.unlock_key or machine not in self.cluster.managers:  # only managers are ever locked
                 return
             reply = autolock.unlock(machine, self.unlock_key)
             if not reply.succeeded:
@@ -224,7 +223,7 @@ class DockerInstaller:
         context = self.context
         try:
             self.build_replacement_image(engine)
-        except UsageProblem as problem:  # a rollback's engine was not validated beforehand, so this is a lab limit
+        except UsageProblem as problem:  # only a rollback gets here unchecked: blame the lab, not the user's input
             raise LabBroken(problem.message) from None
         paths = self._list_paths_to_preserve(machines)
         saved_files = transfer.download(machines, paths, self.cluster.lab.directory / "beside", preexisting_files={})
@@ -233,7 +232,7 @@ class DockerInstaller:
             upgrade.change_engine(self.cluster, machines, engine)
         finally:  # the nodes need their files even if the new engine did not start
             self.cluster.on_each(lambda each: transfer.upload(each, saved_files[each.name], paths), machines)
-            if self.image_tracker:  # a provision step may load images
+            if self.image_tracker:  # before provisioning, whose steps may load images
                 self.image_tracker.note_engine_change(machines)
             # Provision without images: the node has kept its data root, and its engine may not be running.
             request = context.request
@@ -244,9 +243,9 @@ class DockerInstaller:
         self.start(machines)
 
     def _list_paths_to_preserve(self, machines: Sequence[Machine]) -> list[str]:
-        """Return the kept directories, and the drill's volumes and bind mounts outside them and the data root."""
-        directories = sorted({path for each in machines for path in _kept_paths(each)})
-        roots = (*directories, machines[0].data_root())
+        """Return the paths to copy to a new node: `KEPT_DIRECTORIES`, and any volume or bind mount elsewhere."""
+        directories = sorted({path for each in machines for path in _list_kept_paths(each)})
+        roots = (*directories, machines[0].data_root())  # everything below these is preserved already
         baseline = self.context.data_tracker.baseline
         stores = [PurePosixPath(each.path) for each in baseline.stores if not each.unsupported]
         return directories + [str(path) for path in stores if not any(path.is_relative_to(root) for root in roots)]
@@ -256,8 +255,8 @@ def _last_line(text: str) -> str:
     return text.strip().splitlines()[-1] if text.strip() else ""
 
 
-def _kept_paths(machine: Machine) -> list[str]:
-    """Return `KEPT_DIRECTORIES`, minus a data root that is a mount: it survives, and is in use during the upload."""
+def _list_kept_paths(machine: Machine) -> list[str]:
+    """Return `KEPT_DIRECTORIES` without a mounted data root, which survives anyway and is in use during the copy."""
     root = PurePosixPath(machine.data_root())
     paths = list(KEPT_DIRECTORIES)
     is_mount_point = machine.shell.quietly(f"! mountpoint -q {root} || echo mounted")

@@ -1,5 +1,6 @@
-"""Test rollbacks: a downgrade alone, and a downgrade followed by a restore.
+"""Test whether an upgrade can be undone: by a downgrade of the engines alone, or by a downgrade and a restore.
 
+`step_number` is the upgrade step after which a rollback is tested. A restore point is the swarm as it was backed up.
 A `timeout_finding` is a failure that an overloaded host could explain. A `difference_finding` is one that it cannot.
 """
 
@@ -40,7 +41,7 @@ def back_up_for_rollback(deployment: Deployment) -> tuple[RestorePoint, Problems
     texts = [each.text for each in failures]
     if not backup.has_leader:
         raise ConditionNotMet(message("the swarm cannot be managed after the backup: {why:;}", why=texts))
-    if journal.unknown_causes:
+    if journal.unknown_causes:  # why the verdict must be unknown
         raise LabBroken(message("{problems:;}", problems=[*journal.unknown_causes, *texts]))
     return read_restore_point(deployment), failures
 
@@ -53,10 +54,10 @@ class RollbackTester:
     """
 
     installer: DockerInstaller
-    overload_guard: OverloadGuard
+    overload_guard: OverloadGuard  # raises LabBroken for failures that the lab explains
     original_engine: str
     results: list[RollbackResult]
-    _old_engine_read_state: bool | None = None  # whether it loaded every object in the last downgrade; None if unknown
+    _old_engine_read_state: bool | None = None  # did the last downgrade keep every swarm object? None if unknown
 
     @property
     def _deployment(self) -> Deployment:
@@ -66,7 +67,7 @@ class RollbackTester:
         """Test a downgrade alone after a step, and then a restore. Return whether `restore_point` was recovered."""
         self._old_engine_read_state = None
         self._run_and_record(RollbackMethod.ENGINES, step_number, lambda: self._test_downgrade(restore_point.state))
-        # `_test_downgrade` has set `_old_engine_read_state`. Add that to the result that was just recorded.
+        # `_test_downgrade` has set `_old_engine_read_state`. Store it in the field `read` of the result just recorded.
         self.results[-1] = replace(self.results[-1], read=self._old_engine_read_state)
         return self._run_and_record(RollbackMethod.BACKUP, step_number, lambda: self._test_restore(restore_point))
 
@@ -95,7 +96,7 @@ class RollbackTester:
     def _upgrade(self, engine_by_node: Mapping[str, str]) -> None:
         cluster, current = self.installer.cluster, self.installer.engine_by_node
         outdated = [each for each in cluster.machines if engine_by_node[each.name] != current[each.name]]
-        for engine in dict.fromkeys(engine_by_node[each.name] for each in outdated):
+        for engine in dict.fromkeys(engine_by_node[each.name] for each in outdated):  # each target engine once
             machines = [each for each in outdated if engine_by_node[each.name] == engine]
             self.installer.change_and_recover(self._deployment, machines, engine)
 
@@ -109,7 +110,7 @@ class RollbackTester:
         """Downgrade, compare the swarm with its state `before` the upgrade, and set `_old_engine_read_state`."""
         if problem := self._downgrade():
             # The old engine has provably rejected the state only if all nodes have it and it exited on a manager.
-            all_downgraded = {*self.installer.engine_by_node.values()} == {self.original_engine}
+            all_downgraded = set(self.installer.engine_by_node.values()) == {self.original_engine}
             has_rejected = all_downgraded and any(not dockerd_pids(each) for each in self.installer.cluster.managers)
             self._old_engine_read_state = False if has_rejected else None
             return [timeout_finding(problem)]
@@ -121,26 +122,27 @@ class RollbackTester:
     def _test_restore(self, restore_point: RestorePoint) -> Problems:
         """Restore on the original engine; return the failures. Raises LabBroken if the lab or Docker explains them."""
         version = self.original_engine
-        if stuck := [name for name, engine in self.installer.engine_by_node.items() if engine != version]:
+        stuck = [name for name, engine in self.installer.engine_by_node.items() if engine != version]
+        if stuck:
             text = message("{machines:,} could not be downgraded to Docker {version}", machines=stuck, version=version)
             return [timeout_finding(text)]
         context = self._deployment.context
         monitor = context.monitor
         backup = context.journal.backups[-1]
         earlier_run_count = len(context.step_runner.runs)
-        # The monitor keeps creating configs (`timed_writes`). A restore must undo those made after the backup ended.
+        # An upgrade leaves the user's objects unchanged, so they cannot prove that a restore happened. The monitor's
+        # writes (configs that it keeps creating) can: a restore must undo those that were made after the backup.
         must_be_undone = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
         if current_leader(context.cluster):  # without a leader, the old roles will do: a restore stops all managers
             context.refresh_roles()
-            # This kind of procedure redeploys the stacks. Remove them first, or a restore that does nothing would pass.
-            if not context.requires_same_ids:
+            # Remove the stacks if the restore is to redeploy them, or a restore that does nothing would pass.
+            if not context.requires_same_ids:  # the procedure recreates objects instead of restoring the Raft state
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         restored = run_restore(self._deployment, restore_point, managers_run_newer_state=True)
         # The backup may also lack writes made while it ran. Tell the monitor that the undone writes are not data loss.
         may_be_undone = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(may_be_undone - restored.surviving_writes)
-        # An upgrade leaves the user's objects unchanged, so only the loss of the later writes can prove a restore.
         leftovers = must_be_undone & restored.surviving_writes
         if context.requires_same_ids and leftovers:
             text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(leftovers))
@@ -149,14 +151,14 @@ class RollbackTester:
         return rollback_failures(restored.findings)
 
     def _run_and_record(self, method: RollbackMethod, step_number: int, action: Callable[[], Problems]) -> bool:
-        began = time.time()
+        started_at = time.time()
         with trace.phase("test rollback after step {number}: {way}", number=step_number, way=method.value):
             try:
                 problems = action()
             except (ConditionNotMet, UsageProblem) as problem:
                 make_finding = timeout_finding if isinstance(problem, ConditionNotMet) else difference_finding
                 problems = [make_finding(summarize_error(problem))]
-            failure = self.overload_guard.confirm_failures(problems, began)
-        seconds = round(time.time() - began, 1)
-        self.results.append(RollbackResult(method, step_number, works=not problems, found=failure, seconds=seconds))
+            summary = self.overload_guard.confirm_failures(problems, started_at)
+        seconds = round(time.time() - started_at, 1)
+        self.results.append(RollbackResult(method, step_number, works=not problems, found=summary, seconds=seconds))
         return not problems

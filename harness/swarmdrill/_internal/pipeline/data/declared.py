@@ -1,7 +1,7 @@
 """Match drill.yaml's `data:` entries with the stacks' services and stores (volumes and bind mounts), without a lab.
 
 `data.volumes` and `data.binds` list the stores whose files are checked. A query (`data.queries`) checks a store through
-a command in a service's container instead.
+a command in a service's container instead. `data.exclude` lists the stores and images that are not checked.
 """
 
 import os
@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from functools import partial
+from itertools import chain
 
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
@@ -20,7 +21,7 @@ from swarmdrill._internal.pipeline.stacks.images import canonical_image
 from swarmdrill._internal.pipeline.stacks.needs import is_bound_volume
 from swarmdrill._internal.pipeline.stacks.resolved import KeyPath, Model, section
 
-# The paths that belong to a node's operating system, to Docker or to swarmdrill.
+# The paths of a node's system, of Docker and of swarmdrill. Only those from `boot` on also match everything below them.
 _SYSTEM_PATH = re.compile(
     r"/+(|etc|opt|root|tmp|var(/lib|/log)?|etc/(hostname|hosts|localtime|timezone|passwd|group|resolv\.conf)|"
     r"usr(/local|/share)?|(boot|dev|proc|sys|(usr/)?(s?bin|lib)|(var/)?run|etc/(docker|ssh|systemd)|"
@@ -45,12 +46,12 @@ class Mount:
     the volume's key in the Compose file, with and without the stack's prefix.
     """
 
-    kind: str
+    kind: str  # "volume" or "bind"
     name: str
     service: str
     aliases: tuple[str, ...] = ()
     unsupported_reason: Message = NO_MESSAGE
-    target: str = ""
+    target: str = ""  # the path in the container
     read_only: bool = False
 
 
@@ -72,7 +73,7 @@ def why_volume_unsupported(volume: Model) -> Message:
 
 
 def matches_template(name: str, template: str) -> bool:
-    """Whether `name` equals `template`, or is an expansion of it such as `data-1` for `data-{{.Task.Slot}}`."""
+    """Return whether `name` equals `template`, or expands it, as `data-1` does `data-{{.Task.Slot}}`."""
     return name == template or ("{{" in template and fnmatchcase(name, re.sub("{{.*?}}", "*", template)))
 
 
@@ -105,7 +106,7 @@ class DeclaredData:
     def __init__(self, drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> None:
         self.drill, self.stacks = drill, stacks
         self.data = drill.drill.data  # `drill.drill` is the parsed content of drill.yaml, and `drill.file` its source
-        self.mounts = [*list_mounts(stacks)]
+        self.mounts = list(list_mounts(stacks))
         self._mounts_by_name = {each.name: each for each in self.mounts}
         self._mounts_by_service: dict[str, list[Mount]] = {}
         self._names_by_alias: dict[str, set[str]] = {}
@@ -114,16 +115,12 @@ class DeclaredData:
             for alias in mount.aliases:
                 self._names_by_alias.setdefault(alias, set()).add(mount.name)
         self._variables = {name: each for stack in stacks.values() for name, each in stack.variables.items()}
-        # The services that run a placeholder image (a stand-in) instead of their own.
-        self.stand_in_services = {
-            f"{stack}_{name}" for stack, each in stacks.items() for name in each.adaptation.stand_ins
-        }
-        # Each service's image as written, without a digest.
-        self.images = {
-            f"{stack}_{name}": str(service.get("image")).partition("@")[0]
-            for stack, each in stacks.items()
-            for name, service in each.services.items()
-        }
+        self.stand_in_services: set[str] = set()  # the services that run a placeholder image instead of their own
+        self.images: dict[str, str] = {}  # the image of every service as written, without a digest, by service name
+        for stack_name, stack in stacks.items():
+            self.stand_in_services |= {f"{stack_name}_{name}" for name in stack.adaptation.stand_ins}
+            for name, service in stack.services.items():
+                self.images[f"{stack_name}_{name}"] = str(service.get("image")).partition("@")[0]
 
     def resolve_stores(self, *entries: str) -> set[str]:
         """Return the `Mount.name`s that match `entries`: volume names or aliases, bind paths or SERVICE:/path."""
@@ -160,9 +157,7 @@ class DeclaredData:
 
     def problems(self) -> Iterator[Message]:
         """Yield an error, with its line in drill.yaml, for each invalid entry."""
-        for key_path, text in self._store_problems():
-            yield self.drill.file.error_at(("data", *key_path), text).message
-        for key_path, text in self._service_problems():
+        for key_path, text in chain(self._store_problems(), self._service_problems()):
             yield self.drill.file.error_at(key_path, text).message
         drill = self.drill.drill
         has_volumes = any(each.kind == "volume" and not each.unsupported_reason for each in self.mounts)
@@ -172,7 +167,7 @@ class DeclaredData:
 
     def warnings(self) -> Iterator[Message]:
         """Yield the reasons why the drill could pass without having restored any data."""
-        disasters = {*self.drill.drill.disaster_names}
+        disasters = set(self.drill.drill.disaster_names)
         if self._lists_data and disasters <= _DISASTERS_THAT_SPARE_VOLUMES:
             yield message("No disaster in this drill destroys a volume. Add volumes-lost or everything-lost.")
         if not self._lists_data and Disaster.VOLUMES_LOST in disasters:
@@ -180,8 +175,9 @@ class DeclaredData:
         listed_stores = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
         for name in sorted(listed_stores - self._mounts_by_name.keys()):
             yield message("The stacks mount nothing at {name}, so its image must declare that VOLUME.", name=name)
+        # A query without `volume` is ambiguous if its service has several stores. (`min` takes the only service that
+        # matches. If none or several do, `problems` reports that.)
         without_volume = (each for each in self.data.queries if not each.volume)
-        # `min` picks a query's only service. If it matches none or several, `problems` reports that.
         queried_services = {min(self.resolve_services(each.service), default="") for each in without_volume}
         for service in sorted(queried_services):
             mounts = self._mounts_by_service.get(service, ())
@@ -198,22 +194,23 @@ class DeclaredData:
         return bool(self.data.volumes or self.data.binds or self.data.queries)
 
     def _store_problems(self) -> Iterator[tuple[KeyPath, Message]]:
-        """Yield the key path below `data:` and the error for each invalid store entry or ignore pattern."""
+        """Yield the key path in drill.yaml and the error for each invalid store entry or ignore pattern."""
         for number, pattern in enumerate(self.data.ignore):
             if re.fullmatch(r"\*+", pattern.strip("/")):
-                yield ("ignore", number), message("This ignores every file. To skip a whole volume, use data.exclude.")
+                error = message("This ignores every file. To skip a whole volume, use data.exclude.")
+                yield ("data", "ignore", number), error
         excluded = self.resolve_stores(*self.data.exclude)
         for number, query in enumerate(self.data.queries):
             if query.volume is not None:
                 for error in self._entry_problems("queries", query.volume, self.stores_for_query(query), excluded):
-                    yield ("queries", number, "volume"), error
+                    yield ("data", "queries", number, "volume"), error
         for list_name in ("volumes", "binds", "exclude"):
             for number, entry in enumerate(getattr(self.data, list_name)):
                 for error in self._entry_problems(list_name, entry, self.resolve_stores(entry), excluded):
-                    yield (list_name, number), error
+                    yield ("data", list_name, number), error
 
     def _entry_problems(self, list_name: str, entry: str, stores: set[str], excluded: set[str]) -> Iterator[Message]:
-        """Yield at most one error: `entry` in `data.<list_name>` must resolve to one store that the list can take."""
+        """Yield at most one error. `entry` in `data.<list_name>` matches `stores`; exactly one must suit that list."""
         if list_name == "exclude" and canonical_image(entry) in map(canonical_image, self.images.values()):
             return  # `data.exclude` may also name an image
         # Accept a name that no stack mounts: it may be an image's VOLUME, which only a lab can confirm.
@@ -234,17 +231,17 @@ class DeclaredData:
                 yield message("{name} is also under data.exclude. Remove one of the two.", name=entry)
 
     def _service_problems(self) -> Iterator[tuple[KeyPath, Message]]:
-        """Yield the key path and the error for each step or query whose `service` does not match exactly one."""
+        """Yield the key path and the error for each step or query whose `service` is unknown or ambiguous."""
         drill = self.drill.drill
         services: dict[KeyPath, str | None] = {}
-        for key in ("seed", "change", "queries"):
+        for key in ("seed", "change", "queries"):  # the steps that write and change the test data, and the queries
             services |= {("data", key, number): each.service for number, each in enumerate(getattr(self.data, key))}
         for name, steps in drill.custom_disasters.items():
             position = drill.disaster_names.index(CustomName(name))
             services |= {("disasters", position, "steps", number): each.service for number, each in enumerate(steps)}
         for key_path, service in services.items():
             if service is not None and len(self.resolve_services(service)) != 1:
-                error = _no_unique_match_error(service, self.resolve_services(service), choices={*self.images})
+                error = _no_unique_match_error(service, self.resolve_services(service), choices=set(self.images))
                 yield (*key_path, "service"), error
 
 

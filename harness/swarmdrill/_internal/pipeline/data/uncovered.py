@@ -1,4 +1,7 @@
-"""Find the volumes and bind mounts that `data:` in drill.yaml neither checks nor excludes, without a lab."""
+"""Find the stores (volumes and bind mounts) that `data:` in drill.yaml neither covers nor excludes, without a lab.
+
+`data:` covers a store if it lists it for a file check, or has a query (a command that prints its data) for it.
+"""
 
 import os
 import re
@@ -72,24 +75,24 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
     mounts = [*declared.mounts, *_image_volumes(declared, images)]
     excluded = declared.resolve_stores(*declared.data.exclude)
     covered = _covered_names(declared, mounts, excluded)
-    needs_no_warning = covered | excluded | _volumes_at_system_paths(declared)
-    nested = _find_nested_anonymous_volumes(mounts, covered, excluded)
-    unmentioned = (each for each in mounts if each.name not in needs_no_warning and each not in nested)
-    uncovered = [each for each in unmentioned if not _is_system_mount(each)]
+    ignored = covered | excluded | _volumes_at_system_paths(declared)
+    nested = _find_nested_anonymous_volumes(mounts, covered, excluded)  # these get a more specific warning
+    uncovered = [each for each in mounts if not (each.name in ignored or each in nested or _is_system_mount(each))]
     named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]
-    bind_paths = (each.name for each in uncovered if each.kind == "bind")
+    bind_paths = [each.name for each in uncovered if each.kind == "bind"]
     return UncoveredData(
         nested_anonymous_volumes=nested,
         anonymous_volumes=sorted({each.name for each in uncovered if _is_anonymous(each)}),
         named_volumes=sorted({each.name for each in named if not each.unsupported_reason}),
         remote_volumes=sorted({each.name for each in named if each.unsupported_reason}),  # not on the node's disk
-        binds=sorted({binds.path_to_entry(path, declared.drill.directory) for path in bind_paths}),
+        binds=sorted({binds.path_to_entry(path, declared.drill.directory) for path in bind_paths}),  # as in drill.yaml
     )
 
 
 def _find_nested_anonymous_volumes(mounts: list[Mount], covered: set[str], excluded: set[str]) -> dict[Mount, Mount]:
     """Map each anonymous volume inside a covered mount to that mount, whose backup misses the volume's files."""
-    mount_at = {(each.service, each.target): each for each in reversed(mounts)}  # the first of any duplicates wins
+    # By service and path in its container. Of two mounts at one path, `reversed` lets the first win.
+    mount_at = {(each.service, each.target): each for each in reversed(mounts)}
     nested = {}
     for mount in mounts:
         if _is_anonymous(mount) and mount.name not in excluded:
@@ -100,7 +103,7 @@ def _find_nested_anonymous_volumes(mounts: list[Mount], covered: set[str], exclu
 
 
 def _covered_names(declared: DeclaredData, mounts: Collection[Mount], excluded: Collection[str]) -> set[str]:
-    """Return the names of the stores (volumes and bind mounts) that `data:` lists or queries."""
+    """Return the names of the stores that `data:` lists or queries."""
     names = declared.resolve_stores(*declared.data.volumes, *declared.data.binds)
     for query in declared.data.queries:
         names |= declared.stores_for_query(query)
@@ -111,7 +114,7 @@ def _covered_names(declared: DeclaredData, mounts: Collection[Mount], excluded: 
 
 
 def _image_volumes(declared: DeclaredData, images: ImageSources) -> Iterator[Mount]:
-    """Yield the anonymous volumes that Docker creates where no mount is exactly at an image's VOLUME."""
+    """Yield the anonymous volume that Docker adds for each VOLUME of an image at which the stack mounts nothing."""
     services: dict[str, Model] = {}
     for stack_name, stack in declared.stacks.items():
         services |= {f"{stack_name}_{key}": service for key, service in stack.services.items()}
@@ -119,11 +122,11 @@ def _image_volumes(declared: DeclaredData, images: ImageSources) -> Iterator[Mou
     for name, service in services.items():
         volume_paths = {_normalize_path(each) for each in paths_by_image.get(str(service.get("image")), ())}
         for path in sorted(volume_paths - _mount_targets(service)):
-            yield Mount("volume", anonymous_volume_name(name, path), name, target=path)
+            yield Mount(kind="volume", name=anonymous_volume_name(name, path), service=name, target=path)
 
 
 def _mount_targets(service: Model) -> set[str]:
-    """Return the paths of all mounts, including tmpfs. Swarm ignores a service's own `tmpfs` key."""
+    """Return the container paths of the service's `volumes`. The separate `tmpfs` key is omitted: Swarm ignores it."""
     return {_normalize_path(str(each.get("target"))) for each in service.get("volumes") or () if isinstance(each, dict)}
 
 
@@ -138,12 +141,11 @@ def _innermost_enclosing_mount(mount: Mount, mount_at: Mapping[tuple[str, str], 
 
 def _volumes_at_system_paths(declared: DeclaredData) -> set[str]:
     """Return the named volumes that only bind one of the node's system directories (`o: bind` in `driver_opts`)."""
-    names = (
-        f"{name}_{key}"
-        for name, stack in declared.stacks.items()
-        for key, volume in section(stack.file.data, "volumes").items()
-        if volume and is_bound_volume(volume) and why_bind_unsupported(volume["driver_opts"]["device"])
-    )
+    names = []
+    for stack_name, stack in declared.stacks.items():
+        for key, volume in section(stack.file.data, "volumes").items():
+            if volume and is_bound_volume(volume) and why_bind_unsupported(volume["driver_opts"]["device"]):
+                names.append(f"{stack_name}_{key}")
     return declared.resolve_stores(*names)
 
 
@@ -152,7 +154,7 @@ def _is_anonymous(mount: Mount) -> bool:
 
 
 def _is_system_mount(mount: Mount) -> bool:
-    """Whether a mount holds no service data: it is a temporary directory, a system path or a socket."""
+    """Return whether a mount holds no service data: it is a temporary directory, a system path or a socket."""
     if mount.kind != "bind":
         return _is_anonymous(mount) and bool(_TEMPORARY_PATH.fullmatch(mount.target))
     only_reads_system_files = mount.read_only and _READ_ONLY_SYSTEM_PATH.fullmatch(mount.name)

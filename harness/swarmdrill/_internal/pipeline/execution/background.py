@@ -1,9 +1,9 @@
 """Run steps and watchers on the machines as systemd units, so that they survive a lost SSH connection.
 
 A step is one of the user's shell commands. A watcher is a long-running program from the `on_machines` directory.
-A step leaves the files NAME.sh (its script), NAME.started, NAME.output and NAME.status, from which its state is read.
-That state is a list of "state words": the system's state, the unit's state, `uploaded` if NAME.sh exists, `started` if
-NAME.started does, and last the exit status, if there is one. An example is `running inactive uploaded started 0`.
+A step has the files NAME.sh (its script), NAME.input, NAME.started, NAME.output and NAME.status (its exit status).
+Its progress is read as "state words", such as `running inactive uploaded started 0`. In order, they are the system's
+state, the unit's state, `uploaded` if NAME.sh exists, `started` if NAME.started does, and the exit status if known.
 """
 
 import shlex
@@ -19,13 +19,13 @@ from swarmdrill._internal.lab.machines.ssh import CommandTimeout, MachineUnreach
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 OUTPUT_TAIL_BYTES = 4000  # reports show only the end of a step's output
-_MAX_MATCH_BYTES = 64_000
+_MAX_MATCH_BYTES = 64_000  # the limit on the result of `search_output`
 _SCRIPTS = files("swarmdrill._internal.pipeline") / "on_machines"
 _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
 # Step files are in memory, to survive a full disk. Watcher files and a copy of each exit status are on disk,
 # to survive a reboot.
 _MEMORY_DIR, _DISK_DIR = "/run/swarmdrill", "/var/lib/swarmdrill"
-# Units are linked here by hand. After `systemctl enable`, the user's `systemctl` would warn of changed units.
+# A link here starts a unit at boot. `systemctl enable` would make the user's `systemctl` warn of changed units.
 _WANTS_DIR = "/etc/systemd/system/multi-user.target.wants"
 _RESERVED_LOG_SIZE = "1MiB"  # allocated in advance for a watcher's log, in case the disk fills up
 # The output of `systemctl is-system-running` during a shutdown or a boot.
@@ -54,10 +54,10 @@ def upload_script(machine: Machine, name: str, script: str, stdin: str) -> None:
 
 
 def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None, Message, str]:
-    """Run an uploaded script. Return its exit status, what interrupted it, and the end of its output.
+    """Run an uploaded script. Return its exit status, why it was cut short (or empty), and the end of its output.
 
-    After `timeout` seconds (scaled), the script and its children are killed and the status is None. If the script
-    reboots its machine, this waits for the boot. Raises MachineUnreachable if the machine does not answer in time.
+    After `timeout` seconds on the lab's clock, the script and its children are killed and the status is None. If the
+    script reboots its machine, this waits for the boot. Raises MachineUnreachable if the machine stays silent.
     """
     unit = f"swarmdrill-step@{name}"
     status: int | None
@@ -70,7 +70,7 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
     try:
         return status, interruption, machine.shell.quietly(read_tail)
     except MachineUnreachable:
-        if status is None:
+        if status is None:  # the silent machine may explain the timeout, so don't blame the script
             raise
         return status, interruption, ""  # the result is known even without the output
 
@@ -84,14 +84,14 @@ def search_output(machine: Machine, name: str, pattern: str) -> str:
 
 
 def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tuple[int, Message]:
-    """Start a step and wait for it, reconnecting if needed. Raises CommandTimeout or ConditionNotMet on a timeout."""
+    """Start a step, and return its status and interruption. Raises CommandTimeout or ConditionNotMet on a timeout."""
     start_and_report = f"systemctl start {unit} 2>/dev/null; {_state_words_command(unit, name)}"  # blocks until it ends
-    connection_error = None
+    connection_error = None  # raised below only if it kept the step from starting
     try:
         state_words = machine.shell.quietly(start_and_report, timeout=timeout).split()
         has_exit_status = bool(state_words) and state_words[-1].isdigit()
         if has_exit_status and _STOPPING not in state_words:  # the usual case: it ended and began no reboot
-            return _status_and_interruption(state_words)
+            return _parse_step_result(state_words)
     except MachineUnreachable as error:
         connection_error = error
     # The connection was lost, the machine is rebooting, or the step left no status. Poll until the outcome is known.
@@ -100,7 +100,7 @@ def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tu
     final_state_words = wait_until(what, poll, timeout=timeout, clock=machine.shell.clock)
     if "uploaded" in final_state_words and "started" not in final_state_words:  # the script is there, but never ran
         raise connection_error or LabBroken(message("systemd did not start {unit}", unit=unit))
-    return _status_and_interruption(final_state_words)
+    return _parse_step_result(final_state_words)
 
 
 def _state_words_command(unit: str, name: str) -> str:
@@ -118,19 +118,19 @@ def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
         state_words = machine.shell.quietly(_state_words_command(unit, name)).split()
     except MachineUnreachable as error:
         # Ctrl-C removes the lab's directory. This thread must then stop, not poll for the rest of the step's timeout.
-        if not machine.remote.ssh_config.parent.exists():
+        if not machine.remote.ssh_config.parent.exists():  # the lab's directory
             raise
         return NotYet(summarize_error(error))
-    has_ended = "inactive" in state_words or "failed" in state_words  # neither appears while systemd does not answer
+    has_ended = "inactive" in state_words or "failed" in state_words  # the unit's state, if systemd answered
     is_rebooting = any(word in _SHUTDOWN_OR_BOOT_STATES for word in state_words)
     return Done(state_words) if has_ended and not is_rebooting else NotYet(message("it is still running"))
 
 
-def _status_and_interruption(state_words: Sequence[str]) -> tuple[int, Message]:
-    """Return an ended step's exit status. If it recorded none, return 1 and the reason."""
+def _parse_step_result(state_words: Sequence[str]) -> tuple[int, Message]:
+    """Return an ended step's exit status and an empty message. If it recorded no status, return 1 and the reason."""
     if state_words[-1].isdigit():
         return int(state_words[-1]), NO_MESSAGE
-    if "uploaded" in state_words:  # the script is in memory, so a reboot would have removed it
+    if "uploaded" in state_words:  # so there was no reboot, which would have removed the script from memory
         return 1, message("its shell was killed")
     return 1, message("the machine rebooted while it ran")
 

@@ -1,8 +1,9 @@
 """Run the user's backup under each injected fault, and again after it. Save the files for the later restore tests.
 
-The destinations are the places that store backups. A trial is the test of one fault, and its `doubts` say why its
-result cannot be trusted. Most faults last for the whole backup. The others kill or interrupt it with a signal, which
-can miss. A restore point is the record of the swarm that a restore is compared with.
+A fault, such as a full disk, lasts for a whole backup. The exception is a signal, which is sent at one moment and can
+miss the backup. A trial is the test of one fault; its `doubts` say why its result cannot be trusted. The destinations
+are the places that store backups. A restore point is a record of the swarm, with which a restore is later compared.
+The `problems` of an assessment are its `failures` or, if it has none, the required checks that could not be made.
 """
 
 import time
@@ -42,7 +43,7 @@ from swarmdrill._internal.pipeline.restore import RestorePoint, read_restore_poi
 from swarmdrill._internal.pipeline.settle_wait import wait_for_reactions
 
 _WRITE_WAIT_SECONDS = 30
-_MAX_RUNS_UNDER_FAULT = 7  # a fault lasts for up to a week of nightly backups
+_MAX_BACKUPS_UNDER_FAULT = 7  # a fault lasts for up to a week of nightly backups
 _MAX_SIGNAL_ATTEMPTS = 3  # a small file is written in milliseconds, so a signal can come too late
 
 
@@ -74,17 +75,16 @@ class PendingRestore:
 
 
 class BackupRunner:
-    """Runs the backups of one fault drill. `destinations` receive them, and `operator` repairs the swarm."""
+    """Runs the backups of one fault drill: first normal ones, then a trial for each fault, with repairs in between."""
 
     def __init__(self, deployment: Deployment, destinations: Destinations, operator: Operator) -> None:
         self._deployment, self._context = deployment, deployment.context
-        self._destinations, self._operator = destinations, operator
+        self._destinations, self._operator = destinations, operator  # the operator repairs the swarm between trials
         self._backup_number = 0
         self._last_backup_ended_at = time.time()
         self._listing = destinations.list_files()  # the files as the last backup left them
         self.good_backups: list[GoodBackup] = []  # oldest first
-        # The moments at which a backup can be signalled, such as its first deletion.
-        self.triggers: dict[TriggerPoint, Trigger] = {}
+        self.triggers: dict[TriggerPoint, Trigger] = {}  # the moments at which a backup can be signalled
         self.needs_triggers = False  # while the caller sets this, normal backups are watched to find `triggers`
         self._backup_before_faults: GoodBackup | None = None  # the last good backup before the first trial
         self.blocked_reason: Message = NO_MESSAGE  # why no more faults can be tested
@@ -94,7 +94,7 @@ class BackupRunner:
 
     def run_without_fault(self) -> tuple[BackupObservation, tuple[Message, ...]]:
         """Change the data and run a backup. Return its observation, and any lab failures that may explain a bad one."""
-        first_step_index = len(self._context.step_runner.runs)
+        first_step_index = len(self._context.step_runner.runs)  # earlier steps cannot explain this backup's failures
         backup = self._run_normal_backup(self.change_data())
         return backup, find_lab_failures(self._context, assess_backup(backup).failures, first_step_index)
 
@@ -110,7 +110,7 @@ class BackupRunner:
             injection, backup = self._repeat_under_fault(fault, inject)
             if not injection.miss_reason:  # the fault hit the backup
                 return self._finish_trial(fault, injection, backup, restore_point, first_step_index)
-            # No signal reached the backup, which makes it an ordinary one.
+            # The signal missed, so this was an ordinary backup: it must have worked, and becomes the last good one.
             if problems := assess_backup(backup).problems:
                 doubt = message("The backup failed before any signal was sent: {why}", why=problems[0])
                 return FaultTrial(fault, doubts=(doubt,), backup=backup), None
@@ -124,15 +124,16 @@ class BackupRunner:
     def _finish_trial(
         self, fault: Fault, injection: Injection, backup: BackupObservation, point: RestorePoint, first_step_index: int
     ) -> tuple[FaultTrial, PendingRestore | None]:
-        """Save the files that `backup` left under the fault, then test whether the next backup works again."""
-        last_good = self.good_backups[-1]
-        needs_restore_test = not backup.is_unchanged and backup.new_files is not None  # None: the files are unknown
-        files = self._destinations.save(self._listing) if needs_restore_test else None
-        next_backup = self._run_normal_backup(point)  # of the same data as the backup under the fault
+        """Save the files of the faulted `backup`, taken at the restore `point`. Then test if the next backup works."""
+        last_good = self.good_backups[-1]  # read now, because the next backup may be good too
+        # A restore can show something only if the files are known, and differ from those of the last good backup.
+        needs_restore_test = not backup.is_unchanged and backup.new_files is not None
+        faulted_files = self._destinations.save(self._listing) if needs_restore_test else None
+        next_backup = self._run_normal_backup(point)  # of the same data as the faulted backup
         pending_restore = None
-        if files:
+        if faulted_files:
             contents = self._snapshot_contents(point)
-            pending_restore = PendingRestore(files, contents, last_good, injection.stopped_services)
+            pending_restore = PendingRestore(faulted_files, contents, last_good, injection.stopped_services)
         wrote_nothing = _had_nothing_to_write(next_backup, previous_backup=backup)
         if wrote_nothing:  # that proves nothing, so judge another backup with new data
             next_backup = self._run_normal_backup(self.change_data())
@@ -159,7 +160,7 @@ class BackupRunner:
             self._destinations.put_back(self.good_backups[-1].files)
             self._listing = self._destinations.list_files()
             backup = self._run_normal_backup(self.change_data())
-            if not self._is_last_backup_good:
+            if not self._is_last_backup_good:  # the retry failed too
                 self.blocked_reason = message("The backup has not worked since {fault}", fault=self._last_fault.value)
                 self.repair_swarm(FaultTrial(self._last_fault, backup=backup))
         return not self.blocked_reason
@@ -178,12 +179,12 @@ class BackupRunner:
         poll_write = partial(context.monitor.poll_write_since, self._last_backup_ended_at)
         context.cluster.wait(message("a write succeeds after the last backup"), poll_write, seconds=_WRITE_WAIT_SECONDS)
         leader = wait_for_leader(context.cluster)
-        # The monitor tests writes by creating configs. Stop expecting those that an earlier restore has removed.
+        # The monitor keeps creating configs to test that the swarm accepts writes. Forget those that a restore removed.
         written_configs = {each.name for each in context.monitor.timed_writes}
         context.monitor.discard_writes(written_configs - set(list_object_names(leader.engine, "config")))
         state = read_user_objects(leader).without(context.ignored_fields)
         now = time.time()
-        # `read_restore_point` takes the state from the journal's last backup, so add an empty one with this state.
+        # `read_restore_point` reads the state from the journal's last backup, so give it a placeholder without files.
         context.journal.backups.append(TakenBackup(state, started_at=now, ended_at=now, machine_backups={}))
         self._restore_point = read_restore_point(self._deployment)
         return self._restore_point
@@ -192,7 +193,7 @@ class BackupRunner:
         """Run the backup under `fault`, and return the last run. Repeat it while it fails but leaves files behind: the
         procedure's retention may count those as backups, and delete the last good one after a few such nights.
         """
-        max_runs = 1 if fault in (Fault.INTERRUPTED, Fault.KILLED) else _MAX_RUNS_UNDER_FAULT
+        max_runs = 1 if fault in (Fault.INTERRUPTED, Fault.KILLED) else _MAX_BACKUPS_UNDER_FAULT
         for run_number in range(1, max_runs + 1):
             previous_listing = self._listing
             injection, backup = self._run_under_fault(fault, inject)
@@ -201,9 +202,9 @@ class BackupRunner:
                 injection.effect = message("{effect}, for {count} backups in a row", effect=effect, count=run_number)
             is_swarm_healthy = backup.swarm and not backup.swarm.assess().problems
             if not backup.steps.failures or not is_swarm_healthy:
-                break
+                break  # the backup worked, or the swarm must be repaired before another
             if not has_leftovers_beside_backup(self.good_backups[-1].new_files, previous_listing, self._listing):
-                break
+                break  # the failed backup left no file that retention could count
         return injection, backup
 
     def _run_under_fault(self, fault: Fault, inject: Injector) -> tuple[Injection, BackupObservation]:
@@ -212,7 +213,7 @@ class BackupRunner:
             if injection.effect:
                 trace.observe(message("the fault"), injection.effect)
             steps = self._run_steps(injection.node_down)
-        # Nothing can trap SIGKILL, so the swarm is judged only after the next backup.
+        # A procedure cannot clean up after SIGKILL, so the swarm is then judged only after the next backup.
         is_killed = fault is Fault.KILLED and not injection.miss_reason
         if is_killed:
             # Let Swarm finish restarting tasks: in production, the next backup comes a night later.
@@ -249,14 +250,14 @@ class BackupRunner:
     def _observe_backup(self, steps: StepResults, since: float, *, checks_swarm: bool = True) -> BackupObservation:
         previous_listing, self._listing = self._listing, self._destinations.list_files()
         self._last_backup_ended_at = time.time()
-        self._is_last_backup_good = False  # until `_add_good_backup`
+        self._is_last_backup_good = False  # `_add_good_backup` sets it if this backup proves good
         swarm = None
         if checks_swarm:
             with trace.phase("wait until the swarm runs after the backup"):
                 swarm = check_running(self._deployment, since)
             if not swarm.assess().problems:
                 self._context.data_tracker.after_backup()
-        if self._destinations.unknown_files_reason:
+        if self._destinations.unknown_files_reason:  # the lab cannot see the backup's files
             return BackupObservation(steps, swarm=swarm)
         is_unchanged = bool(self.good_backups) and self._listing == self.good_backups[-1].files.listing
         new_files = find_new_files(self._listing, previous_listing)

@@ -1,8 +1,8 @@
 """Take a node or a service down for the time of a backup, without changing the swarm's objects.
 
-The outage must not make Swarm move a task away from its data, because the procedure would be blamed for that loss.
-So each affected data service must be pinned: its tasks can run nowhere else. A data service has a store (a volume
-or bind mount) or a query (a command in drill.yaml that prints its data). Data is "listed" if it is under `data:` there.
+A data service has a store (a volume or bind mount), or a query (a command in drill.yaml that prints its data).
+If an outage made Swarm move its task away from the data, the backup procedure would be blamed for that loss. So only
+pinned data services, whose tasks can run nowhere else, are taken down. "Listed" means under `data:` in drill.yaml.
 """
 
 import shlex
@@ -25,8 +25,8 @@ from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, Const
 _DOWN_SECONDS = 90  # how long to wait for an outage to take effect
 _MIN_MANAGERS_TO_LOSE_ONE = 3
 _CHAIN = "SWARMDRILL-NODE-DOWN"  # the iptables chain that isolates a node
-# A wrapper that refuses to create the containers of one service. containerd looks runc up in PATH for every container,
-# so the wrapper comes first, also after Docker has restarted. The `for` loop gets the last argument: the container id.
+# A wrapper around runc that refuses to create one service's containers. containerd looks runc up in PATH every time,
+# so it finds the wrapper first, even after a restart. The empty `for` loop leaves the last argument, the container id.
 _RUNC_WRAPPER = "/usr/local/sbin/runc"
 _RUNC_SCRIPT = """#!/bin/sh
 for container; do :; done
@@ -45,14 +45,14 @@ def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injecto
     roles = deployment.context.roles
     followers = roles.machines_for("followers") if len(roles.cluster.managers) >= _MIN_MANAGERS_TO_LOSE_ONE else ()
     # Spare the leader, and the follower that runs the backup's steps with `on: any-follower`.
-    dispensable = [*roles.cluster.workers, *(each for each in followers if each.name != roles.any_follower)]
-    if not dispensable:
+    stoppable = [*roles.cluster.workers, *(each for each in followers if each.name != roles.any_follower)]
+    if not stoppable:
         raise NotApplicable(message("It needs a worker, or three managers"))
     nodes_by_service = _nodes_by_data_service(deployment, listed_only=True)
-    services_on: dict[Machine, list[str]] = {}
-    for node in dispensable:
+    services_on: dict[Machine, list[str]] = {}  # the data services of each node
+    for node in stoppable:
         services_on[node] = [service for service, node_names in nodes_by_service.items() if node.name in node_names]
-    candidates = [node for node in dispensable if all(_is_pinned(deployment, each) for each in services_on[node])]
+    candidates = [node for node in stoppable if all(_is_pinned(deployment, each) for each in services_on[node])]
     if not candidates:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))
     # Choose the node with the most data services. In a tie, prefer a manager: it has a swarm state to back up.
@@ -68,7 +68,7 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
         raise NotApplicable(message("No running service holds data"))
     data = deployment.context.data_tracker.baseline
     with_anonymous_volume = {each.service for each in data.stores if each.is_anonymous and each.is_listed}
-    pinned = [each for each in (with_listed_data or with_any_data) if _is_pinned(deployment, each)]
+    pinned = [each for each in (with_listed_data or with_any_data) if _is_pinned(deployment, each)]  # prefer listed
     if not pinned:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))
     candidates = [each for each in pinned if each not in with_anonymous_volume]
@@ -82,12 +82,12 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
 def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict[str, set[str]]:
     """Return the nodes of each long-running data service. Without `listed_only`, unlisted volumes count too."""
     data = deployment.context.data_tracker.baseline
-    services = deployment.baseline.services or {}  # a service's `completed` tasks are those that exited 0
+    services = deployment.baseline.services or {}  # one with `completed` tasks (exit status 0) is not long-running
     stores = {each.name for each in data.stores if each.is_listed}
     if not listed_only:
         stores |= {each.name for each in data.stores if each.policy == "unlisted" and each.kind == "volume"}
     nodes: defaultdict[str, set[str]] = defaultdict(set)
-    for copy in data.originals:  # each is a store on one node
+    for copy in data.originals:  # the stores on each node at the time of the baseline
         if copy.store in stores:
             for service in copy.services:
                 nodes[service].add(copy.machine)
@@ -117,14 +117,14 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     services = sorted({each.service for each in running_containers(node) if each.service})
     peers = ",".join(each.address for each in roles.all_machines if each != node)
     jump_rules = (f"INPUT -s {peers} -j {_CHAIN}", f"OUTPUT -d {peers} -j {_CHAIN}")
-    # Reject, as the network does when a host is off. Dropping would only make every client wait for its timeout.
-    # Let TCP resets pass, or the chain would also block its own rejections.
+    # Cut the node off from its peers. Reject TCP, as the network does when a host is off: dropping would only make
+    # clients wait for their timeouts. Let TCP resets pass, or the chain would also block its own rejections.
     rules = [f"-N {_CHAIN}", f"-A {_CHAIN} -p tcp --tcp-flags RST RST -j ACCEPT"]
     rules += [f"-A {_CHAIN} -p tcp -j REJECT --reject-with tcp-reset", f"-A {_CHAIN} -j DROP"]
     rules += [f"-I {jump}" for jump in jump_rules]
     node.run(" && ".join(f"iptables -w {rule}" for rule in rules), why=why)
     node.stop_docker()
-    others = roles.cluster.of_machines([each for each in roles.cluster.machines if each != node])
+    others = roles.cluster.of_machines([each for each in roles.cluster.machines if each != node])  # a smaller cluster
 
     def poll_listed_as_down() -> Answer[None]:
         is_down = any(each.hostname == node.name and each.state == "down" for each in wait_for_members(others))
@@ -135,7 +135,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
         raise LabBroken(message("{machine} can still be reached", machine=node))
     effect = message("{machine} refused connections, and the managers listed it as down", machine=node)
     yield Injection(effect, node_down=node, stopped_services=services)  # the backup runs here
-    undo = (*(f"-D {each}" for each in jump_rules), f"-F {_CHAIN}", f"-X {_CHAIN}")
+    undo = [f"-D {jump}" for jump in jump_rules] + [f"-F {_CHAIN}", f"-X {_CHAIN}"]  # unhook, empty, delete the chain
     node.run("; ".join(f"iptables -w {each}" for each in undo), why=message("bring the node back"), check=False)
     operator.start_engines([node])
     operator.restart_stopped_services(services)  # those that Swarm may not restart by itself
@@ -148,11 +148,11 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
     def containers_on(machine: Machine) -> Sequence[str]:
         return [each.id for each in running_containers(machine) if each.service == service]
 
-    def keep_down(machine: Machine) -> None:
+    def block_and_kill_containers(machine: Machine) -> None:
         runc = machine.shell.quietly("command -v runc").strip()
         if runc == _RUNC_WRAPPER:
             raise LabBroken(message("{path} exists already on {machine}", path=runc, machine=machine))
-        label = shlex.quote(f'"com.docker.swarm.service.name":"{service}"')
+        label = shlex.quote(f'"com.docker.swarm.service.name":"{service}"')  # as it appears in a container's config
         script = _RUNC_SCRIPT.format(label=label, data_root=machine.data_root(), runc=shlex.quote(runc))
         machine.shell.quietly(f"cat | install /dev/stdin {_RUNC_WRAPPER}", script)
         if containers := containers_on(machine):
@@ -163,7 +163,7 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
         text = message("{service} still runs on {machine}", service=service, machine=machine)
         return text if containers_on(machine) else NO_MESSAGE
 
-    cluster.on_each(keep_down, cluster.machines)
+    cluster.on_each(block_and_kill_containers, cluster.machines)
     what = message("{service} has no running task", service=service)
     cluster.wait_for_each(what, describe_if_running, seconds=_DOWN_SECONDS, machines=cluster.machines)
     effect = message("{service} had no running task before and after the backup", service=service)
@@ -171,5 +171,5 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
     still_running = [text for text in cluster.on_each(describe_if_running, cluster.machines).values() if text]
     cluster.on_each(lambda machine: machine.shell.quietly(f"rm {_RUNC_WRAPPER}"), cluster.machines)
     operator.restart_stopped_services([service])
-    if still_running:
+    if still_running:  # the service came back during the backup, so the outage was not tested
         raise LabBroken(still_running[0])

@@ -1,7 +1,8 @@
-"""Watch a backup or restore on every machine, and signal a backup at a point that an earlier backup reached.
+"""Watch what a backup or restore does on every machine, and interrupt a backup with a signal at a chosen point.
 
-The watcher is the script `on_machines/watch-backup`. It logs an event for each `TriggerPoint`, "triggered" at the
-chosen one, "signalled" once it has sent the signal, and a "summary" on request.
+A first backup is only watched, to learn which `TriggerPoint`s it reaches. A later one is signalled at one of them.
+The watcher, `on_machines/watch-backup`, logs JSON events with a kind (`event`) and a Unix time (`at`). The kinds are
+the trigger points, "ready", "triggered" (at the chosen point), "signalled" (after sending the signal) and "summary".
 """
 
 import json
@@ -27,8 +28,8 @@ from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, 
 # What a backup was seen to do: stop a service, stop an engine, write a file, or delete an old backup.
 TriggerPoint = Literal["service", "engine", "write", "delete"]
 _WATCHER = "watch-backup"
-_ANSWER_SECONDS = 30
-# How long a signalled backup's traps and remote commands may go on. In production they have until the next night.
+_EVENT_TIMEOUT_SECONDS = 30
+# How long to wait for what survives the signal: traps and remote commands. In production they have a whole day.
 _SURVIVOR_SECONDS = 60
 
 
@@ -44,7 +45,7 @@ class Trigger:
 
 @dataclass
 class Activity:
-    """The events that the watchers logged, each with its `machine`."""
+    """The events that the watchers logged, each with the name (`machine`) and `address` of its machine."""
 
     events: list[Mapping[str, Any]] = field(default_factory=list)
 
@@ -56,7 +57,8 @@ class Activity:
         points: tuple[TriggerPoint, ...] = ("service", "engine", "delete")
         triggers = {each: Trigger(each) for each in points if self.of_kind(each)}
         # A machine's summary has the size and `Trigger.ordinal` of its largest file, if it wrote any.
-        if summaries_with_file := [each for each in self.of_kind("summary") if each["ordinal"]]:
+        summaries_with_file = [each for each in self.of_kind("summary") if each["ordinal"]]
+        if summaries_with_file:
             largest = max(summaries_with_file, key=lambda each: each["size"])
             triggers["write"] = Trigger("write", machine=largest["address"], ordinal=largest["ordinal"])
         return triggers
@@ -89,9 +91,9 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
         containers = []
         with suppress(DaemonError):  # an earlier backup may have left the engine stopping
             containers = [] if is_client else running_containers(machine)
-        config = {
+        config = {  # the script's docstring explains these keys
             "directories": [each for each in destinations.paths_on(machine) if each != S3_MIRROR],
-            "bucket_url": s3.FILER_URL if is_client and "s3" in destinations.paths else "",
+            "bucket_url": s3.FILER_URL if is_client and "s3" in destinations.paths else "",  # instead of the mirror
             "containers": {each.id: each.service for each in containers if each.service in long_running},
             "data_root": machine.data_root(),
             "address": machine.address,
@@ -101,40 +103,42 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
         start_watcher(machine, _WATCHER, json.dumps(config))
         _wait_for_event(machine, "ready", count=1)
 
-    def stop_and_collect(machine: Machine) -> list[Mapping[str, Any]]:
-        events = _events_with_summary(machine)
-        stop_watcher(machine, _WATCHER)
-        return [{**each, "machine": machine.name, "address": machine.address} for each in events]
-
-    def describe_if_busy(machine: Machine) -> Message:
-        busy = message("the backup's processes still run on {machine}", machine=machine)
-        if machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip():  # Docker starts or stops
-            return busy
-        *_, summary = _events_with_summary(machine)
-        return busy if summary.get("survivors") else NO_MESSAGE  # the number of the backup's remaining processes
-
     roles.cluster.on_each(start_watching, roles.all_machines)
     activity = Activity()
     yield activity
     if trigger:  # give the backup's traps and remote commands time to end
         with suppress(ConditionNotMet):
             what = message("the signalled backup has ended")
-            roles.cluster.wait_for_each(what, describe_if_busy, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines)
-    for events in roles.cluster.on_each(stop_and_collect, roles.all_machines).values():
+            roles.cluster.wait_for_each(what, _why_still_busy, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines)
+    for events in roles.cluster.on_each(_stop_and_collect_events, roles.all_machines).values():
         activity.events += events
+
+
+def _stop_and_collect_events(machine: Machine) -> list[Mapping[str, Any]]:
+    events = _read_events_and_summary(machine)
+    stop_watcher(machine, _WATCHER)
+    return [{**each, "machine": machine.name, "address": machine.address} for each in events]
+
+
+def _why_still_busy(machine: Machine) -> Message:
+    busy = message("the backup's processes still run on {machine}", machine=machine)
+    if machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip():  # a start or stop is pending
+        return busy
+    *_, summary = _read_events_and_summary(machine)
+    return busy if summary.get("survivors") else NO_MESSAGE  # the number of the backup's remaining processes
 
 
 def _read_events(machine: Machine) -> list[Mapping[str, Any]]:
     return [json.loads(line) for line in read_watcher_log(machine, _WATCHER) if line.startswith("{")]
 
 
-def _events_with_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
-    """Request a summary with SIGUSR1. Return the watcher's events other than summaries, then the new summary."""
+def _read_events_and_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
+    """Make the watcher log a summary (SIGUSR1). Return its events without older summaries; the new one comes last."""
     earlier_summaries = [each for each in _read_events(machine) if each["event"] == "summary"]
     machine.shell.quietly(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
     events = _wait_for_event(machine, "summary", count=len(earlier_summaries) + 1)
-    summaries = [each for each in events if each["event"] == "summary"]
-    return [*(each for each in events if each["event"] != "summary"), summaries[-1]]
+    *_, new_summary = [each for each in events if each["event"] == "summary"]
+    return [each for each in events if each["event"] != "summary"] + [new_summary]
 
 
 def _wait_for_event(machine: Machine, kind: str, count: int) -> Sequence[Mapping[str, Any]]:
@@ -144,7 +148,7 @@ def _wait_for_event(machine: Machine, kind: str, count: int) -> Sequence[Mapping
         return Done(events) if logged_kinds.count(kind) >= count else NotYet(message("it is still running"))
 
     what = message("the backup watcher answers on {machine}", machine=machine)
-    return wait_until(what, poll, timeout=_ANSWER_SECONDS, clock=machine.shell.clock)
+    return wait_until(what, poll, timeout=_EVENT_TIMEOUT_SECONDS, clock=machine.shell.clock)
 
 
 def plan_signals(
@@ -169,7 +173,7 @@ def _signal_at_point(
 ) -> Iterator[Injection]:
     injection = Injection()
     with watching(deployment, destinations, replace(triggers[point], signal=signal_to_send.value)) as activity:
-        yield injection
+        yield injection  # the backup runs here; afterwards, record in `injection` whether the signal hit it
     triggered, signalled = activity.of_kind("triggered"), activity.of_kind("signalled")  # earliest first
     if triggered and signalled:
         injection.effect = message(
@@ -182,7 +186,7 @@ def _signal_at_point(
     elif triggered:  # the point was reached, but no process was left to signal
         event = _describe_event(point, triggered[0])
         injection.miss_reason = message("The backup ended too soon after {event} to be signalled", event=event)
-        # A file that appeared whole (`is_complete`), as by a rename, was not missed: no retry could interrupt it.
+        # Retry a missed write, unless the file appeared whole (`is_complete`), as by a rename: no signal hits that.
         injection.missed_a_write = point == "write" and not triggered[0]["is_complete"]
     else:
         injection.miss_reason = message("The backup did not reach the point `{point}` again", point=point)

@@ -31,7 +31,7 @@ from swarmdrill._internal.procedures.sequences.runner import Contradiction, Sequ
 configuration.set_hypothesis_home_dir(locations.state_directory() / "hypothesis")
 
 MAX_ACTIONS = 7
-# Limits on generated sequences. They are high because most sequences roll back no change, and are skipped at no cost.
+# The limit on generated sequences is far above `examples`, because most have no rollback and are skipped at no cost.
 _BASE_GENERATED = 2000
 _GENERATED_PER_EXAMPLE = 200
 # Shrinking tries shorter variants. Hypothesis stops it after five minutes, and the next round resumes from there.
@@ -64,9 +64,9 @@ class SearchResult:
     def describe(self) -> Message:
         if self.contradiction:
             return self.contradiction
-        if not self.early_end_counts:
-            return message("{number} sequences ended as the model allows", number=self.sequence_count)
         counts = self.early_end_counts
+        if not counts:
+            return message("{number} sequences ended as the model allows", number=self.sequence_count)
         return message(
             "{number} sequences ended as the model allows, {early} of them early: {steps:,}",
             number=self.sequence_count,
@@ -77,7 +77,7 @@ class SearchResult:
 
 def action_list_strategy(manager_names: Sequence[str]) -> st.SearchStrategy[list[Action]]:
     managers = st.frozensets(st.sampled_from(manager_names), min_size=1).map(lambda chosen: tuple(sorted(chosen)))
-    managers_by_kind = {ActionKind.BACK_UP: managers, ActionKind.RESTORE: managers}
+    managers_by_kind = {ActionKind.BACK_UP: managers, ActionKind.RESTORE: managers}  # other kinds name no managers
     actions = [st.builds(Action, st.just(kind), managers_by_kind.get(kind, st.just(()))) for kind in ActionKind]
     return st.lists(st.one_of(actions), max_size=MAX_ACTIONS)
 
@@ -119,10 +119,9 @@ def search(
 
     def resume_shrinking() -> list[Action]:
         """Replay the stored contradiction, if any, and shrink it further."""
-        # Move it to the key under which Hypothesis resumes shrinking, in place of any older, longer variants.
-        for superseded in [*store.fetch(_UNSHRUNK_KEY)]:
+        for superseded in list(store.fetch(_UNSHRUNK_KEY)):  # older, longer variants
             store.delete(_UNSHRUNK_KEY, superseded)
-        for example in [*store.fetch(_DATABASE_KEY)]:
+        for example in list(store.fetch(_DATABASE_KEY)):  # mark the shortest as unshrunk, so that shrinking resumes
             store.move(_DATABASE_KEY, _UNSHRUNK_KEY, example)
         if not any(store.fetch(_UNSHRUNK_KEY)):
             return []
@@ -135,14 +134,14 @@ def search(
     if not failing_actions:
         max_generated = _BASE_GENERATED + _GENERATED_PER_EXAMPLE * examples
         failing_actions = find_shortest(Phase.generate, Phase.shrink, max_examples=max_generated)
-    for _ in range(_SHRINK_ROUNDS):
+    for _ in range(_SHRINK_ROUNDS):  # go on shrinking where Hypothesis's time limit ended it
         if not failing_actions or runner.lab_failure is not None:
             break
         runs_before = runner.run_count
         failing_actions = resume_shrinking() or failing_actions
         if runner.run_count == runs_before:  # no simpler variant was left to run
             break
-    if runner.lab_failure is not None and not failing_actions:
+    if runner.lab_failure is not None and not failing_actions:  # a contradiction is reported even if the lab broke
         raise runner.lab_failure
     contradiction = runner.contradiction_of(failing_actions)
     if runner.lab_failure:
@@ -162,7 +161,7 @@ class _StopSearch(BaseException):
 class _SequenceRunner:
     """The predicate that Hypothesis calls for each list of actions. It runs their steps on a cluster, or skips them.
 
-    It has three modes: replaying a stored contradiction, exploring new sequences (examples), and shrinking.
+    It first replays any stored contradiction, then explores new sequences, and from the first contradiction on shrinks.
     """
 
     _cluster_factory: Callable[[], SequenceSubject]
@@ -172,11 +171,11 @@ class _SequenceRunner:
     _required_passes: int
     _max_shrink_runs: int
     _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)  # a pass counts for its prefixes too
-    _contradictions: dict[tuple[Action, ...], Message] = field(default_factory=dict)
-    shortest_failing: list[Action] = field(default_factory=list)
+    _contradictions: dict[tuple[Action, ...], Message] = field(default_factory=dict)  # by the steps that led to each
+    shortest_failing: list[Action] = field(default_factory=list)  # the simplest contradicting actions so far
     is_replaying: bool = False
     run_count: int = 0  # all runs, including replays and shrinking
-    example_count: int = 0  # newly generated sequences that ran
+    example_count: int = 0  # the runs while exploring: one for each new sequence
     early_end_counts: Counter[ActionKind] = field(default_factory=Counter)
     early_end_details: list[str] = field(default_factory=list)
     lab_failure: Exception | None = None
@@ -190,22 +189,20 @@ class _SequenceRunner:
         is_exploring = not self._is_shrinking and not self.is_replaying
         if self.lab_failure is not None or (is_exploring and self.example_count == self._max_examples):
             raise _StopSearch
-        if not self.contradiction_of(actions):
-            self._run_until_contradiction(actions)
-        if not self.contradiction_of(actions):
+        contradiction = self.contradiction_of(actions) or self._run_until_contradiction(actions)  # run only if unknown
+        if not contradiction:
             return False
         if not self.shortest_failing or _complexity(actions) < _complexity(self.shortest_failing):
             self.shortest_failing = list(actions)
         return True
 
-    def _run_until_contradiction(self, actions: Sequence[Action]) -> None:
+    def _run_until_contradiction(self, actions: Sequence[Action]) -> Message:
         steps = plan_steps(actions, self._manager_names)
         for _ in range(self._plan_run_count(steps, _complexity(actions))):
             self._run(steps)
-            if self.lab_failure is not None:
-                raise _StopSearch
             if self.contradiction_of(actions):
-                return
+                break
+        return self.contradiction_of(actions)
 
     def contradiction_of(self, actions: Sequence[Action]) -> Message:
         """Return the known contradiction for the sequence or any prefix of it, or an empty message."""
@@ -230,11 +227,11 @@ class _SequenceRunner:
     def _shrink_runs_needed(self, steps: tuple[Action, ...], complexity: int) -> int:
         """Return how many more times to run a variant of a contradiction: 0 unless it could be a simpler one."""
         rolls_back = rolls_back_changes(steps)
-        # If all known contradictions need a rollback, a shorter sequence without one cannot contradict either.
-        may_contradict = rolls_back or not all(map(rolls_back_changes, self._contradictions))
+        # A variant without a rollback is worth running only if some known contradiction has no rollback either.
+        may_contradict = rolls_back or any(not rolls_back_changes(known) for known in self._contradictions)
         is_longer = len(steps) > len(plan_steps(self.shortest_failing, self._manager_names))
         is_more_complex = complexity > _complexity(self.shortest_failing)
-        is_over_limit = self.run_count - self.example_count >= self._max_shrink_runs
+        is_over_limit = self.run_count - self.example_count >= self._max_shrink_runs  # exploring does not count
         if not may_contradict or is_longer or is_more_complex or is_over_limit:
             return 0
         passes_wanted = self._required_passes if rolls_back else 1  # without a rollback, any leader has the same state
@@ -254,6 +251,7 @@ class _SequenceRunner:
             self._contradictions[problem.steps] = problem.message
         except Exception as problem:
             self.lab_failure = problem
+            raise _StopSearch from None
         else:
             if early_end_step and not self._is_shrinking:  # steps are numbered from 1
                 kind = steps[early_end_step - 1].kind

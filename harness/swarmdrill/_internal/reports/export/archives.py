@@ -1,4 +1,7 @@
-"""Write a shareable ZIP archive for each failed or broken scenario: a page, transcript, events and results."""
+"""Write a shareable ZIP archive for each failed or broken scenario: a page, transcript, events and results.
+
+The results come from a stored run. The events come from the streams (`.jsonl` files) in the `reports` directory.
+"""
 
 import json
 import os
@@ -29,7 +32,7 @@ EXECUTED_STATUSES: Collection[records.ScenarioStatus] = (*FAILED_STATUSES, "pass
 PAGE, TRANSCRIPT, EVENTS = "index.html", "transcript.txt", "events.jsonl"
 MAX_ARCHIVE_BYTES = 20_000_000
 CLOCK_TOLERANCE_SECONDS = 2.0  # events have exact times, but a stored run has whole seconds
-ScenarioKey = tuple[str, int | None]  # its name and trial number
+ScenarioKey = tuple[str, int | None]  # a scenario's name, and its trial number if it was repeated
 _SCENARIO_STARTED_PREFIX = '{"event": "ScenarioStarted"'
 
 
@@ -59,10 +62,7 @@ class ScenarioEvents:
 
 
 def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[ScenarioKey]) -> Iterator[ScenarioEvents]:
-    """Yield the events of each of `scenarios`. Event files whose names have a run id other than `run_id` are skipped.
-
-    Only `swarmdrill merge` puts ids into the names. A truncated last line, as a killed process leaves it, is ignored.
-    """
+    """Yield the events of each of `scenarios`. Skip streams that `swarmdrill merge` has named after another run."""
     for stream in owned_files.list_streams(reports):
         if stream.suffix != ".jsonl" or owned_files.stream_run_id(stream) not in ("", run_id):
             continue
@@ -78,7 +78,7 @@ def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scena
 def _split_by_scenario(stream: Iterable[str]) -> Iterator[list[str]]:
     """Yield each scenario's complete lines, beginning with its `ScenarioStarted` event."""
     lines: list[str] = []  # empty until the first scenario starts
-    for line in takewhile(lambda line: line.endswith("\n"), stream):
+    for line in takewhile(lambda line: line.endswith("\n"), stream):  # a killed process leaves a truncated last line
         if line.startswith(_SCENARIO_STARTED_PREFIX):
             if lines:
                 yield lines
@@ -94,11 +94,11 @@ def archive_directory(out: Path, stored: records.StoredRun) -> Path:
 
 
 def read_last_runs(reports: Path, results: Path) -> list[records.StoredRun]:
-    """Return the runs that were merged in `reports`, or else the newest in `results`. Raises UsageProblem if none."""
+    """Read from `results` the runs that `swarmdrill merge` put in `reports`, else the newest. Raises UsageProblem."""
     merged_run_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(reports)} - {""}
     if merged_run_ids:
         return [records.read_run(results / f"{id_}.json") for id_ in sorted(merged_run_ids)]
-    if files := sorted(results.glob("*.json")):
+    if files := sorted(results.glob("*.json")):  # the names sort by start time
         return [records.read_run(files[-1])]
     raise UsageProblem(message("{directory}: no stored run found; run `swarmdrill drill` first", directory=results))
 
@@ -110,13 +110,11 @@ def export(
     statuses: Collection[records.ScenarioStatus] = FAILED_STATUSES,
     max_bytes: int = MAX_ARCHIVE_BYTES,
 ) -> list[Archive]:
-    """Write an archive of at most `max_bytes` into `out` for each scenario with one of `statuses`.
-
-    Events come from the streams in `reports`, if those still belong to this run.
-    """
+    """Write an archive of at most `max_bytes` into `out` for each scenario with one of `statuses`."""
     selected = {(record.name, record.trial): record for record in stored.scenarios if record.status in statuses}
     if not selected:
         return []
+    # A later run may have overwritten the streams, so use only the events from the time of this run.
     earliest = stored.run.start_timestamp - CLOCK_TOLERANCE_SECONDS
     latest = stored.run.end_timestamp + CLOCK_TOLERANCE_SECONDS
     all_events = read_scenario_events(reports, stored.run.id, selected.keys())
@@ -141,10 +139,10 @@ def _write_archive(
             writer(event)
         texts |= {EVENTS: redact_json(events.getvalue()), TRANSCRIPT: redact(transcript.getvalue())}
     render_page = partial(page.as_html, record, run, capture.events if capture else ())
-    for omissions in _shrink_stepwise(texts, render_page):  # until the archive is small enough
+    for omissions, contents in _ever_smaller_contents(texts, render_page):
         if omissions:
-            texts["left-out.txt"] = f"{localized(omissions)}\n"
-        packed = _zip(texts, folder=target.stem)
+            contents["left-out.txt"] = f"{localized(omissions)}\n"
+        packed = _zip(contents, folder=target.stem)
         if len(packed) <= max_bytes:
             _write_atomically(packed, target)
             return Archive(target, record, omissions)
@@ -152,24 +150,25 @@ def _write_archive(
     raise UsageProblem(problem)
 
 
-def _shrink_stepwise(texts: dict[str, str], render_page: Callable[[int], str]) -> Iterator[str]:
-    """Add the page to the archive's `texts` (by file name), and shrink them in place. Yield each step's omissions."""
-    max_text_length = page.MAX_TEXT_LENGTH  # the page truncates each longer text
-    texts[PAGE] = redact(render_page(max_text_length))
-    yield ""  # first, try with everything
-    if EVENTS not in texts:  # then there is no transcript either
+def _ever_smaller_contents(texts: dict[str, str], render: Callable[[int], str]) -> Iterator[tuple[str, dict[str, str]]]:
+    """Yield a note on the omissions and an archive's texts by file name: first all `texts` and the page, then less."""
+    max_text_length = page.MAX_TEXT_LENGTH  # `render` returns the page, with each longer text in it truncated
+    html = redact(render(max_text_length))
+    yield "", {**texts, PAGE: html}
+    if EVENTS not in texts:  # then there is no transcript either, and nothing to omit
         return
-    del texts[EVENTS]
-    yield message("events.jsonl was omitted because it is too large")
-    while texts[TRANSCRIPT] or max_text_length > 1:  # halve the page's texts or the transcript, whichever is larger
-        transcript = texts[TRANSCRIPT]
-        if max_text_length > 1 and len(_encoded(texts[PAGE])) > len(_encoded(transcript)):
+    texts = {name: text for name, text in texts.items() if name != EVENTS}
+    yield message("events.jsonl was omitted because it is too large"), {**texts, PAGE: html}
+    transcript = texts[TRANSCRIPT]
+    while transcript or max_text_length > 1:  # halve the page's texts or the transcript, whichever is larger
+        if max_text_length > 1 and len(_encoded(html)) > len(_encoded(transcript)):
             max_text_length //= 2
-            texts[PAGE] = redact(render_page(max_text_length))
+            html = redact(render(max_text_length))
         else:
             second_half = transcript[len(transcript) // 2 + 1 :]
-            _partial_line, _, texts[TRANSCRIPT] = second_half.partition("\n")
-        yield message("events.jsonl and the start of the transcript were omitted because they are too large")
+            _partial_line, _, transcript = second_half.partition("\n")
+        omissions = message("events.jsonl and the start of the transcript were omitted because they are too large")
+        yield omissions, {**texts, PAGE: html, TRANSCRIPT: transcript}
 
 
 def _encoded(text: str) -> bytes:

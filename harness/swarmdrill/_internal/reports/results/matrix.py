@@ -5,7 +5,7 @@ A trial (`ScenarioRecord`) is one run of a scenario. A `LedgerEntry` is a stored
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base.settings import PROCEDURES
@@ -19,7 +19,7 @@ from swarmdrill._internal.reports.results.records import RunRecord, ScenarioReco
 
 @dataclass(frozen=True)
 class Matrix:
-    """The results of one `procedure` for every registered claim, in registry order with known issues last.
+    """The results of one `procedure` for every registered claim, in their given order, with known issues last.
 
     `runs` (the current evidence), `outdated_runs` and `ledger` (every stored run) are oldest first.
     """
@@ -53,33 +53,32 @@ def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedu
     entries = tuple(ledger)
     runs = _select_runs(entries, procedure, EvidenceStatus.TODAY)  # current evidence
     outdated_runs = _select_runs(entries, procedure, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
-    custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # columns show only a non-default one
-    current_by_column = _records_by_column(runs, custom_procedure)
-    outdated_by_column = _records_by_column(outdated_runs, custom_procedure)
-    sorted_claims = sorted(claims, key=lambda claim: claim.kind != "claim")  # known issues last
-    current_scenarios = _scenarios_by_claim(record for each in runs for record in each.scenarios)
-    outdated_scenarios = _scenarios_by_claim(record for each in outdated_runs for record in each.scenarios)
-    columns = tuple(sorted({*current_by_column, *outdated_by_column}, key=lambda column: column.sort_key))
-
-    def cell_for(claim: Claim, column: Column) -> Cell:
-        names = current_scenarios.get(claim.id, set())
-        outdated_names = outdated_scenarios.get(claim.id, set())
-        current = [(run, trial) for run, trial in current_by_column.get(column, ()) if trial.name in names]
-        outdated = [(run, trial) for run, trial in outdated_by_column.get(column, ()) if trial.name in outdated_names]
-        return _build_cell(claim, column, current, outdated)
-
-    rows = tuple(ClaimRow(claim, tuple(cell_for(claim, column) for column in columns)) for claim in sorted_claims)
-    unregistered = tuple(sorted({*current_scenarios, *outdated_scenarios} - {claim.id for claim in sorted_claims}))
-    return Matrix(columns, rows, runs, outdated_runs, unregistered, entries, procedure)
+    current, outdated = _TrialIndex(runs, procedure), _TrialIndex(outdated_runs, procedure)
+    columns = tuple(sorted({*current.by_column, *outdated.by_column}, key=lambda column: column.sort_key))
+    rows = []
+    for claim in sorted(claims, key=lambda claim: claim.kind != "claim"):  # known issues last
+        cells = [_build_cell(claim, each, current.find(claim, each), outdated.find(claim, each)) for each in columns]
+        rows.append(ClaimRow(claim, tuple(cells)))
+    unregistered = {*current.scenarios_by_claim, *outdated.scenarios_by_claim} - {row.claim.id for row in rows}
+    return Matrix(columns, tuple(rows), runs, outdated_runs, tuple(sorted(unregistered)), entries, procedure)
 
 
-def _records_by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, RunRecordPairs]:
-    by_column: Mapping[Column, list[tuple[RunRecord, ScenarioRecord]]] = defaultdict(list)
-    for stored in runs:
-        for record in stored.scenarios:
-            column = Column(record.engine or stored.run.engine, stored.run.provider, procedure)
-            by_column[column].append((stored.run, record))
-    return by_column
+class _TrialIndex:
+    """The trials of some runs, arranged so that those of each cell can be looked up."""
+
+    def __init__(self, runs: Sequence[StoredRun], procedure: str) -> None:
+        custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # columns show only a non-default one
+        self.scenarios_by_claim = _scenarios_by_claim(trial for stored in runs for trial in stored.scenarios)
+        self.by_column: dict[Column, list[tuple[RunRecord, ScenarioRecord]]] = {}
+        for stored in runs:
+            for trial in stored.scenarios:
+                column = Column(trial.engine or stored.run.engine, stored.run.provider, custom_procedure)
+                self.by_column.setdefault(column, []).append((stored.run, trial))
+
+    def find(self, claim: Claim, column: Column) -> RunRecordPairs:
+        """Return a cell's trials, each with its run: those in the column whose scenario checks the claim."""
+        scenario_names = self.scenarios_by_claim.get(claim.id, set())
+        return [(run, trial) for run, trial in self.by_column.get(column, ()) if trial.name in scenario_names]
 
 
 def _select_runs(entries: Iterable[LedgerEntry], procedure: str, *statuses: EvidenceStatus) -> tuple[StoredRun, ...]:
@@ -93,8 +92,8 @@ def _select_runs(entries: Iterable[LedgerEntry], procedure: str, *statuses: Evid
 
 
 def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[str]]:
-    """Return the scenarios that check each claim: those with a verdict on it, and those that declare it but have
-    never passed. Such a scenario may have ended before its check, whereas a pass without a verdict checked nothing.
+    """Return the scenarios that check each claim. One does if it has given a verdict on the claim, or if it declares
+    the claim and has never passed: it may have failed before its check. A pass without a verdict checked nothing.
     """
     with_verdict: dict[str, set[str]] = defaultdict(set)  # each of these maps a claim id to scenario names
     declaring: dict[str, set[str]] = defaultdict(set)
@@ -109,7 +108,7 @@ def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[s
     return {id_: with_verdict[id_] | (declaring[id_] - passed[id_]) for id_ in {*with_verdict, *declaring}}
 
 
-def _records_by_scenario(claim: Claim, records: RunRecordPairs) -> Mapping[str, RunRecordPairs]:
+def _group_by_scenario(claim: Claim, records: RunRecordPairs) -> Mapping[str, RunRecordPairs]:
     """Group by scenario the trials with a verdict on the claim, and the broken or skipped ones, which explain a gap."""
     by_name: Mapping[str, list[tuple[RunRecord, ScenarioRecord]]] = defaultdict(list)
     for run, record in records:
@@ -119,9 +118,8 @@ def _records_by_scenario(claim: Claim, records: RunRecordPairs) -> Mapping[str, 
 
 
 def _build_cell(claim: Claim, column: Column, current_trials: RunRecordPairs, outdated_trials: RunRecordPairs) -> Cell:
-    """Build a cell from the column's trials of the scenarios that check the claim."""
-    current = _records_by_scenario(claim, current_trials)
-    outdated = _records_by_scenario(claim, outdated_trials)
+    current = _group_by_scenario(claim, current_trials)
+    outdated = _group_by_scenario(claim, outdated_trials)
     reference_run_ids = claim.written.runs  # the runs, possibly outdated, on which the expected outcome is based
     # By scenario: whether the claim now holds more or less often than in those runs; None if trials are too few.
     rate_differs = {
@@ -137,7 +135,7 @@ def _build_cell(claim: Claim, column: Column, current_trials: RunRecordPairs, ou
         deviating_scenarios=tuple(name for name, differs in rate_differs.items() if differs),
         compared_scenarios=tuple(name for name, differs in rate_differs.items() if differs is not None),
     )
-    if cell.counts.evidence_count:
+    if cell.counts.evidence_count:  # only a cell without evidence needs a `reason`
         return cell
     passed_count = sum(record.status == "passed" for _, record in current_trials)
     return replace(cell, reason=_explain_not_checked(claim, cell, passed_count))
@@ -147,8 +145,8 @@ def _explain_not_checked(claim: Claim, cell: Cell, passed_count: int) -> str:
     """Explain why a claim is not checked in a column in which `passed_count` trials of its scenarios passed."""
     counts = cell.counts
     reason = next((scenario.reason for scenario in cell.scenarios if scenario.reason), "")
-    if counts.broken or counts.unknown:
-        tried = counts.broken + counts.unknown
+    tried = counts.broken + counts.unknown
+    if tried:
         return f"tried {tried} {'time' if tried == 1 else 'times'} without a result" + (f": {reason}" if reason else "")
     if counts.skipped:
         return f"scenario skipped: {reason}" if reason else "scenario skipped"

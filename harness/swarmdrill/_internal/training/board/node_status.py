@@ -29,9 +29,9 @@ from swarmdrill._internal.lab.swarm.files import read_file_prefixes
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, FIND_DATA_ROOT, Machine
 from swarmdrill._internal.observe.raft_logs import read_raft_log
 
-# Tasks and nodes are left out, because they change by themselves.
+# The objects by which two Raft logs are compared. Tasks and nodes are left out, because they change by themselves.
 _COMPARED_KINDS = (ObjectKind.SERVICE, ObjectKind.NETWORK, ObjectKind.CONFIG, ObjectKind.SECRET, ObjectKind.VOLUME)
-# Every swarm has `ingress`. The drill creates the others to see whether logs grow and which changes are lost.
+# Not compared: `ingress`, which every swarm has, and what the drill creates to detect log growth and lost changes.
 _INTERNAL_NAMES = re.compile(r"ingress|entry-\d+|swarmdrill-.*")
 POLL_TIMEOUT_SECONDS = 10
 # An engine's first log line (moby cmd/dockerd/daemon.go). Lines before it come from an earlier engine process.
@@ -40,9 +40,9 @@ SHUTDOWN_LINE = 'msg="Daemon shutdown complete"'
 # Logged before each stop, and when a manager is demoted or leaves (SwarmKit manager/manager.go, Stop).
 MANAGER_STOP_LINE = 'msg="Manager shut down"'
 # Prints four lines, followed by the Raft lines that dockerd has logged since the last poll:
-#   1. `runs`, or the state of docker.service
-#   2. the number of containers, then `good` or `bad` for each one that listens on port 80
-#   3. PATH=DIGEST for each Raft log in the default or the current data root; the digest covers its files' mtimes
+#   1. `runs` if there is a dockerd process, else the state of docker.service
+#   2. the number of containers, then for each one that listens on port 80 `good` if it answers HTTP, else `bad`
+#   3. PATH=DIGEST for each Raft log, live or backed up, in the default or current data root; DIGEST hashes its mtimes
 #   4. the size of the dockerd log, and the current time
 # Each poll fills `%d` with the number of dockerd log bytes already read, so the shell's own `%` is written `%%`.
 # Each container is a child of a containerd-shim. In its /proc/PID/net/tcp, 0050 is port 80 and 0A means listening.
@@ -81,19 +81,19 @@ class SwarmRole(StrEnum):
 
 @dataclass(frozen=True)
 class NodeStatus:
-    machine: str
+    machine: str  # its name
     role: SwarmRole
     is_manager: bool = True  # in the lab's definition, regardless of its current role
     leader_raft_id: str = ""  # the hex Raft id of the manager that it considers the leader; empty if there is none
-    term: int = 0  # the latest term in its dockerd log, or 0
+    term: int = 0  # the latest Raft term in its dockerd log, or 0
     # The Raft logs in its state directory and in backups next to it, by directory name; None if unreadable.
     logs: Mapping[str, RaftLog | None] = field(default_factory=dict)
     container_count: int = 0
     raft_events: Sequence[ElectionEvent] = ()  # since the last poll
-    objects: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)  # `digest_objects` of each of `logs`
+    objects: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)  # by log: see `digest_objects`
     probe_counts: tuple[int, int] = (0, 0)  # how many containers answer HTTP on port 80, and how many listen there
     new_log_lines: Sequence[str] = ()  # dockerd's lines about Raft, starts and stops; all of them in the first poll
-    machine_time: float = 0.0  # in seconds since the epoch
+    machine_time: float = 0.0  # the Unix time of the poll, by the machine's own clock
 
     @property
     def log(self) -> RaftLog | None:
@@ -105,15 +105,15 @@ class _RaftStatus(NamedTuple):
     """The role, leader and term implied by dockerd's log since its last start."""
 
     role: SwarmRole = SwarmRole.SILENT
-    leader: str = ""
+    leader: str = ""  # its Raft id
     term: int = 0
 
     def with_event(self, event: ElectionEvent) -> "_RaftStatus":
         term = max(self.term, event.term)
         match event.kind:
-            case ElectionKind.LEADER:
+            case ElectionKind.LEADER:  # this node, `raft_id`, has won the election
                 return _RaftStatus(SwarmRole.LEADS, event.raft_id, term)
-            case ElectionKind.ELECTED | ElectionKind.LEADER_CHANGED:
+            case ElectionKind.ELECTED | ElectionKind.LEADER_CHANGED:  # it has learned that `peer_raft_id` leads
                 new_role = SwarmRole.LEADS if event.peer_raft_id == event.raft_id else SwarmRole.FOLLOWS
                 return _RaftStatus(new_role, event.peer_raft_id, term)
             case ElectionKind.START | ElectionKind.CANDIDATE | ElectionKind.LEADER_LOST | ElectionKind.STEPPED_DOWN:
@@ -126,7 +126,7 @@ class _StateDirectory(NamedTuple):
 
     mtimes_digest: str  # changes whenever the log's files do
     log: RaftLog | None  # None if it is unreadable
-    objects: Mapping[str, str] | None
+    objects: Mapping[str, str] | None  # the result of `digest_objects`
 
 
 class NodePoller:
@@ -137,7 +137,7 @@ class NodePoller:
         self._is_manager = machine.node.role == "manager"
         self._dockerd_log_offset: int | None = None  # the bytes read so far; None before the first poll
         self._raft_status = _RaftStatus()
-        self._cache_by_name: dict[str, _StateDirectory] = {}
+        self._directory_cache: dict[str, _StateDirectory] = {}  # by directory name
         self._running_poll: Future[NodeStatus] | None = None
 
     def start_poll(self) -> None:
@@ -197,7 +197,7 @@ class NodePoller:
         """Return the Raft events in new log lines, and update the node's role, leader and term from them."""
         events: list[ElectionEvent] = []
         for line in lines:
-            if STARTUP_LINE in line:
+            if STARTUP_LINE in line:  # a new dockerd process: forget what the old one knew
                 self._raft_status = _RaftStatus()
             for event in parse_raft_events(line):
                 self._raft_status = self._raft_status.with_event(event)
@@ -210,10 +210,10 @@ class NodePoller:
         for entry in wal_digests.split():
             wal_path, mtimes_digest = entry.split("=")
             path = PurePosixPath(wal_path).parents[1]  # `wal_path` is STATE_DIR/raft/WAL_DIR
-            cached = self._cache_by_name.get(path.name)
+            cached = self._directory_cache.get(path.name)
             if cached is None or cached.log is None or cached.mtimes_digest != mtimes_digest:
-                self._cache_by_name[path.name] = self._read_state_directory(str(path), mtimes_digest)
-            directories[path.name] = self._cache_by_name[path.name]
+                self._directory_cache[path.name] = self._read_state_directory(str(path), mtimes_digest)
+            directories[path.name] = self._directory_cache[path.name]
         return directories
 
     def _read_state_directory(self, path: str, mtimes_digest: str) -> _StateDirectory:
@@ -221,7 +221,7 @@ class NodePoller:
             log = read_raft_log(self.machine, path)
             return _StateDirectory(mtimes_digest, log, objects=digest_objects(log, self.machine, path))
         except (MachineUnreachable, CommandTimeout):
-            raise
+            raise  # these are LabBroken too, but mean that the whole poll has failed
         except LabBroken:  # the log is damaged, half copied, or was just removed
             return _StateDirectory(mtimes_digest, log=None, objects=None)
 
@@ -233,7 +233,7 @@ def digest_objects(log: RaftLog, machine: Machine, directory: str) -> dict[str, 
     """
     key_path = PurePosixPath(directory, PRIVATE_KEY_FILE)
     key_files = read_file_prefixes(machine, str(key_path.parent), key_path.suffix, required=False)
-    keys = read_keys(key_files.get(key_path.name, b""), ())
+    keys = read_keys(key_files.get(key_path.name, b""), ())  # the Raft encryption keys; no unlock key is supplied
     has_snapshot = any(each.index for each in log.snapshots)  # index 0 only marks the start of the log
     files = read_file_prefixes(machine, f"{directory}/{SNAPSHOTS}", ".snap", required=False) if has_snapshot else {}
     try:

@@ -1,4 +1,4 @@
-"""Observe a swarm that was restored from a real backup, and add what the drill expects of it to each observation."""
+"""Observe a swarm restored from a real backup. With no baseline to compare with, derive what to expect of it."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -26,12 +26,12 @@ from swarmdrill._internal.pipeline.request.drill_file import Probe
 from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
 # Probe rarely and wait long: these probes measure no outage, and real pages are slower than those with test data.
-_PROBE_SLOWDOWN = 10
+_PROBE_INTERVAL_FACTOR = 10
 _PROBE_TIMEOUT_SECONDS = 15
 _MISSING_BIND_ERROR = "bind source path does not exist: "
-# Unmet requirements that are not blamed on the lab. The first two are faults of the restored swarm, and bind paths are
-# judged by the tasks' errors instead.
-_NOT_LAB_LIMITS = (RequirementKind.AVAILABILITY, RequirementKind.CONSTRAINT_IN_BACKUP, RequirementKind.BIND_PATH)
+# These unmet requirements do not excuse a service that fails to start. The first two are faults of the restored swarm.
+# A missing bind path is found in the task's error instead (`_describe_missing_bind`).
+_NEVER_BLOCKERS = (RequirementKind.AVAILABILITY, RequirementKind.CONSTRAINT_IN_BACKUP, RequirementKind.BIND_PATH)
 
 
 class RealBackupObserver(Observer):
@@ -39,8 +39,9 @@ class RealBackupObserver(Observer):
 
     The inherited `_services` and `_tasks` are the Engine API's documents from the latest observation. The inherited
     `_read_section` calls a function; if that fails, it returns None and adds the error to `_read_errors`.
-    A blocker is something that a service needs and no lab has, such as a volume plugin. A stand-in is the lab's own
-    image in place of a missing one. `declare_public` allows a text to appear in reports (see `privacy`).
+    A blocker is something that a service needs and the lab lacks, such as a volume plugin; it excuses the service.
+    A stand-in is a placeholder for a missing image. Reports hide all text from the backup, which is production data,
+    unless it is passed to `declare_public`. `copy_began` is the Unix time at which the backup entered the lab.
     """
 
     def __init__(
@@ -59,7 +60,7 @@ class RealBackupObserver(Observer):
             request.drill.drill.probes,
             resolve_service=lambda name: [*self._declared.resolve_services(name), name],
             mark_file=roles.cluster.lab.directory / "mark",
-            interval_factor=_PROBE_SLOWDOWN,
+            interval_factor=_PROBE_INTERVAL_FACTOR,
             timeout_seconds=_PROBE_TIMEOUT_SECONDS,
         )
         self._concealer.declare_public(*self._monitor.probe_names.values())
@@ -67,14 +68,14 @@ class RealBackupObserver(Observer):
 
     @property
     def uses_virtual_ips(self) -> bool:
-        """Whether the drill's services may reach each other through virtual IPs."""
+        """True if the drill's services may reach each other through virtual IPs."""
         specs = [each["Spec"] for each in self._services if self._is_drill_service(each["Spec"]["Name"])]
         return len(specs) > 1 and any((each.get("EndpointSpec") or {}).get("Mode") != "dnsrr" for each in specs)
 
     def observe_basics(self) -> Observation:
         self._images.supply()
         observation = super().observe_basics()
-        if observation.services is None:
+        if observation.services is None:  # no manager listed them
             return replace(observation, probes=None)
         self._concealer.declare_public(*observation.services, *self._images.stand_ins.values())
         with trace.hiding_command_output(), trace.polling():
@@ -83,7 +84,7 @@ class RealBackupObserver(Observer):
             probes = None
             if expectations:
                 probes = self._read_section("probes", partial(self._read_probes, observation, expectations))
-        return replace(observation, probes=probes, unread=dict(self._read_errors))
+        return replace(observation, probes=probes, unread=dict(self._read_errors))  # errors by section
 
     def add_details(self, basics: Observation) -> Observation:
         observation = super().add_details(basics)
@@ -99,7 +100,7 @@ class RealBackupObserver(Observer):
         return replace(observation, expectations=expectations, unread=dict(self._read_errors))
 
     def _is_drill_service(self, name: str) -> bool:
-        return name in self._declared.images  # it has the image of every service in the drill's stacks
+        return name in self._declared.images  # `images` has a key for every service in the drill's stacks
 
     def _read_expectations(self, observation: Observation) -> Expectations:
         restored = {each["Spec"]["Name"]: each for each in self._services}
@@ -114,7 +115,7 @@ class RealBackupObserver(Observer):
                     services[name] = self._expect_service(model, restored[name], observation)
                 else:
                     services[name] = ExpectedService()  # missing from the restored swarm, but still expected to run
-        skipped = {}
+        skipped = {}  # the reason, by probe name
         for probe, name in self._monitor.probe_names.items():
             if reason := self._why_probe_cannot_run(probe, services, observation):
                 skipped[name] = reason
@@ -124,20 +125,13 @@ class RealBackupObserver(Observer):
         """Return what to expect of a service, given its definition in the stack file (`model`) and the lab's limits."""
         spec = service["Spec"]
         tasks = [each for each in self._tasks if each["ServiceID"] == service["ID"]]
-        waiting = [each for each in tasks if each["Status"]["State"] == "pending" and each["DesiredState"] == "running"]
-        errors = [each["Status"].get("Err", "") for each in waiting]
-        # A waiting task is excused if the lab has fewer resources or nodes than the swarm that was backed up.
-        lacks_nodes = len({each.hostname for each in observation.members or ()}) > len(observation.hosts)
-        excuses = ("insufficient resources", "no suitable node") if lacks_nodes else ("insufficient resources",)
-        excused_errors = [error for error in errors if any(excuse in error for excuse in excuses)]
-        blocker = self._describe_blocker(spec, (observation.services or {})[spec["Name"]])
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
         return ExpectedService(
             has_replicas=section(model, "deploy").get("replicas") != 0,
-            may_exit=not is_server,  # its tasks may be meant to finish
-            lacks=blocker,
-            unplaceable=len(excused_errors),  # the number of excused tasks
+            may_exit=not is_server,  # without a health check or a port, it may be a one-off job
+            lacks=self._describe_blocker(spec, (observation.services or {})[spec["Name"]]),
+            unplaceable=_count_excused_pending_tasks(tasks, observation),
             has_completed=any(each["Status"]["State"] == "complete" for each in tasks),
         )
 
@@ -156,7 +150,7 @@ class RealBackupObserver(Observer):
         return missing_bind
 
     def _describe_missing_bind(self, spec: Document, task_error: str) -> Message:
-        """Name the bind path that the lab lacks, if any. One listed under `data` is the restore's job to create."""
+        """Describe the missing bind path in `task_error`, unless it is under `data:`: the restore must create those."""
         listed = {each.target for each in listed_mounts(self._declared) if each.service == spec["Name"]}
         for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
             is_missing = task_error.endswith(f"{_MISSING_BIND_ERROR}{mount.get('Source')}")
@@ -167,13 +161,13 @@ class RealBackupObserver(Observer):
 
     def _find_blockers(self, manager: Machine) -> dict[str, Message]:
         """Return each service's blockers as one message, which is empty if it has none."""
-        objects = list(_read_nodes_and_networks(manager))  # in the form that objects from a backup have
+        objects = list(_read_nodes_and_networks(manager))  # `find_startup_blockers` takes a backup's objects
         hostnames = {each.hostname for each in self._request.identities.values()}
         lab_node_ids = [each.id for each in objects if each.kind is ObjectKind.NODE and each.name in hostnames]
-        unmet = find_startup_blockers(self.cluster, manager, objects, lab_node_ids)  # requirements, by service id
+        unmet = find_startup_blockers(self.cluster, manager, objects, lab_node_ids)  # requirements by service id
         blockers = {}
         for service in self._services:
-            missing = [each.what for each in unmet.get(service["ID"], ()) if each.kind not in _NOT_LAB_LIMITS]
+            missing = [each.what for each in unmet.get(service["ID"], ()) if each.kind not in _NEVER_BLOCKERS]
             constraints = service_needs(service).constraints
             if any(each.lower().startswith("engine.labels.") and "==" in each for each in constraints):
                 missing.append(message("The lab's engines have no labels"))
@@ -193,7 +187,7 @@ class RealBackupObserver(Observer):
 
     def _why_probe_cannot_run(self, probe: Probe, services: Mapping[str, ExpectedService], now: Observation) -> str:
         service, is_ingress_port = self._find_probed_service(probe)
-        if not service:  # an exec probe names its service; of those that match in several stacks, take the first
+        if not service:  # perhaps an exec probe, which names its service. If several stacks have it, take the first.
             service = min(self._declared.resolve_services(probe.service or ""), default="")
         if service in services and services[service].lacks:  # `lacks` is the service's blocker
             return services[service].lacks
@@ -221,6 +215,15 @@ class RealBackupObserver(Observer):
         # Every ready, active node serves an ingress port. A host-mode port is served only where a task runs.
         serving_machines = set(observation.eligible_machines) if is_ingress_port else task_machines
         return max(len(serving_machines), 1)
+
+
+def _count_excused_pending_tasks(tasks: list[Document], observation: Observation) -> int:
+    """Count the tasks that cannot be placed because the lab has fewer resources or nodes than the original swarm."""
+    lacks_nodes = len({each.hostname for each in observation.members or ()}) > len(observation.hosts)
+    excuses = ("insufficient resources", "no suitable node") if lacks_nodes else ("insufficient resources",)
+    pending = [each for each in tasks if each["Status"]["State"] == "pending" and each["DesiredState"] == "running"]
+    errors = [each["Status"].get("Err", "") for each in pending]
+    return len([error for error in errors if any(excuse in error for excuse in excuses)])
 
 
 def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:
