@@ -30,9 +30,7 @@ OTHER_SOURCES = tuple(
 # The strings in OTHER_SOURCES that may look like docker commands, by module.
 ALLOWED_DOCKER_STRINGS = {
     # The client machine has no engine. Its docker client reaches a manager over ssh, as a user's does.
-    "pipeline/execution/provisioning.py": [
-        "docker stack deploy --resolve-image never --with-registry-auth --compose-file "
-    ],
+    "pipeline/execution/provisioning.py": ["docker stack deploy --resolve-image never --with-registry-auth "],
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],
 }

@@ -159,7 +159,7 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
 def _deciding_comparisons(claim: str, record: ScenarioRecord, outcome: Outcome) -> tuple[Comparison, ...]:
     verdicts = [each for each in record.verdicts if each.claim == claim and each.outcome is outcome]
     if not verdicts:
-        return (Comparison(expected="a verdict", observed=f"the scenario failed before this check: {record.reason}"),)
+        return (Comparison("a verdict", f"the scenario failed before this check: {record.reason}"),)
     return tuple(Comparison(each.expected, each.observed) for each in verdicts)
 
 
