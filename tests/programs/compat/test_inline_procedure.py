@@ -1,4 +1,8 @@
-"""The shell steps that earlier releases of `swarmdrill init` wrote into drill.yaml, run on scratch directories."""
+"""The shell steps that earlier releases of `swarmdrill init` wrote into drill.yaml, run on scratch directories.
+
+The steps back up and restore the swarm's state directory and its volumes, and then restart the services. Each test
+picks its steps by a word in their scripts. `docker` is a fake shell script.
+"""
 
 import os
 import re
@@ -30,16 +34,18 @@ def test_only_a_backup_with_a_key_and_a_log_replaces_the_state(tmp_path, backup_
     The first step copies a usable backup to swarm.new. The second renames swarm to swarm.old, and swarm.new to swarm.
     With an unusable backup both must fail, and the previous state must stay where it is.
     """
-    for name in ("docker/swarm/live", "swarm-state/other", *(f"swarm-state/{each}" for each in backup_files)):
+    backup_paths = [f"swarm-state/{name}" for name in ("other", *backup_files)]  # "other" makes the directory exist
+    for name in ("docker/swarm/live", *backup_paths):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).touch()
     steps = read_yaml(Path(retired_scaffold.__file__).with_name("inline_procedure.yaml")).data["restore"]
     # Two steps mention swarm.new. Run them with their absolute paths redirected to the scratch directory.
     scripts = [each["run"] for each in steps if "swarm.new" in each["run"]]
     scripts = [script.replace("/var/lib/", "./").replace("/srv/", "./") for script in scripts]
-    passed = [subprocess.run(["bash", "-c", script], cwd=tmp_path, check=False).returncode == 0 for script in scripts]
+    processes = [subprocess.run(["bash", "-c", script], cwd=tmp_path, check=False) for script in scripts]
+    success_by_step = [process.returncode == 0 for process in processes]
     is_usable = backup_files == REQUIRED_FILES
-    assert passed == [is_usable, is_usable]
+    assert success_by_step == [is_usable, is_usable]
     assert (tmp_path / "docker" / previous_state_directory / "live").exists()
     assert (tmp_path / "docker" / "swarm" / REQUIRED_FILES[0]).exists() == is_usable
 
@@ -51,6 +57,7 @@ def test_only_a_backup_with_a_key_and_a_log_replaces_the_state(tmp_path, backup_
 #   nas      on NFS                                left out
 #   logs     backed by a system path               left out
 # Its one container also has an anonymous volume (64 digits), and a bind mount whose path has a comma.
+# `volume inspect` prints a line for each volume: its name, then its mount options and device if it has any.
 DOCKER_WITH_VOLUMES = r"""
 case "$1 $2" in
   "volume ls") echo idle ;;
@@ -71,14 +78,36 @@ esac
 # The update of the service named in $BROKEN fails.
 DOCKER_WITH_SERVICES = r"""
 case "$1 $2" in
-"node ls") for n in a b; do case $4 in *Status*) echo "$n Ready Active" ;; *) echo "$n ,$n, Active" ;; esac; done ;;
-"node update") if [ "$4" = pause ]; then touch "paused-$5"; else rm "paused-$5"; fi ;;
-"service inspect") echo "$5 0 1" ;;
-"service ps") echo "$4" ;;
-"inspect --type") if [ -e "$6.started" ]; then echo "1 1"; else echo "0 1"; fi ;;
+"node ls")
+  format=$4
+  for node in a b; do
+    case $format in
+      *Status*) echo "$node Ready Active" ;;  # hostname, status, availability
+      *) echo "$node ,$node, Active" ;;       # id, hostname between commas, availability
+    esac
+  done ;;
+"node update")
+  availability=$4 node=$5
+  if [ "$availability" = pause ]; then touch "paused-$node"; else rm "paused-$node"; fi ;;
+"service inspect")
+  service=$5
+  echo "$service 0 1" ;;
+"service ps")
+  service=$4
+  echo "$service" ;;  # the task's id is the name of its service
+"inspect --type")
+  service=$6
+  if [ -e "$service.started" ]; then echo "1 1"; else echo "0 1"; fi ;;
 "service update")
-  sleep 0.2; echo paused-* > "$5.paused"; touch "$5.started"
-  for _ in $(seq 100); do [ "$(ls ./*.started | wc -l)" = 4 ] && exec test "$5" != "$BROKEN"; sleep 0.1; done
+  service=$5
+  sleep 0.2
+  echo paused-* > "$service.paused"
+  touch "$service.started"
+  for _ in $(seq 100); do
+    started_count=$(ls ./*.started | wc -l)
+    if [ "$started_count" = 4 ]; then exec test "$service" != "$BROKEN"; fi
+    sleep 0.1
+  done
   touch timed-out ;;
 esac
 """
@@ -101,9 +130,9 @@ def run_steps(root, phase, *, containing, docker_script, **variables):
     return subprocess.run(["bash", "-c", script], cwd=root, env=environment, check=False)
 
 
-@pytest.mark.parametrize("is_lost", [True, False], ids=["directories deleted", "files damaged"])
-def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
-    """With `is_lost`, the directories are deleted before the restore. Otherwise only their files are damaged."""
+@pytest.mark.parametrize("deletes_directories", [True, False], ids=["directories deleted", "files damaged"])
+def test_plain_and_bound_volumes_are_restored(tmp_path, deletes_directories):
+    """The restore brings back contents, links and permissions, and sets aside a file that is newer than the backup."""
     volumes = tmp_path / "docker" / "volumes"
     bound_directory = tmp_path / "my data"  # the host directory behind the volume "bound"
     for name in ("plain", "idle", "bound", "nas", "logs"):
@@ -112,27 +141,30 @@ def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
     files = [volumes / "plain" / "_data" / "rows", volumes / "idle" / "_data" / "rows", bound_directory / ".rows"]
     for file in files:
         file.write_text("saved")
-    (bound_directory / "link").symlink_to("./.rows")
-    (bound_directory / "same").hardlink_to(bound_directory / ".rows")
+    (bound_directory / "symlink").symlink_to("./.rows")
+    (bound_directory / "hard-link").hardlink_to(bound_directory / ".rows")
 
     backup = run_steps(tmp_path, "backup", containing="stack-volumes", docker_script=DOCKER_WITH_VOLUMES)
     assert backup.returncode == 0
+    # The backup notes the host directory of each bound volume, for the restore.
     assert (tmp_path / ".bound-volumes").read_text() == f"bound {bound_directory}\n"
+
+    # The disaster overwrites every file, adds one, and may delete the directories.
     for file in (*files, bound_directory / "newer"):
         file.write_text("damaged")
-    if is_lost:
+    if deletes_directories:
         for each in (bound_directory, *volumes.iterdir()):
             shutil.rmtree(each)
 
     restore = run_steps(tmp_path, "restore", containing="volumes.new", docker_script=DOCKER_WITH_VOLUMES)
     assert restore.returncode == 0
-    assert [file.read_text() for file in (*files, bound_directory / "same")] == ["saved"] * 4
-    assert (bound_directory / "link").readlink().name == ".rows"
+    assert [file.read_text() for file in (*files, bound_directory / "hard-link")] == ["saved"] * 4
+    assert (bound_directory / "symlink").readlink().name == ".rows"
     assert bound_directory.stat().st_mode & 0o777 == 0o710
     assert not (bound_directory / "newer").exists()
     # The restore moves the damaged files aside, if there are any.
     is_newer_file_kept = (tmp_path / "docker" / "volumes.old" / "bound" / "_data" / "newer").exists()
-    assert is_newer_file_kept == (not is_lost)
+    assert is_newer_file_kept == (not deletes_directories)
 
 
 @pytest.mark.parametrize("broken_service", ["", "db"], ids=["all updates succeed", "the update of db fails"])

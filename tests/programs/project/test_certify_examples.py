@@ -1,8 +1,14 @@
 """Run the exact commands of the GitHub action and the GitLab template in a repository without swarmdrill's scripts.
 
 `job(runner, verdict)` runs one CI job (`github` or `gitlab`) on a fake runner, with a drill that gives that verdict.
-Certificates of earlier runs are kept in the CI's cache. `runner.home` has the signing key `ops.key`, and these records:
-`package` is the path that the fake pip installed, `tar` is a copy of that file, and `docker` lists the Docker calls.
+Certificates of earlier runs are kept in the CI's cache. `runner.home` has these files:
+
+    ops.key   the operator's signing key
+    package   the path of the swarmdrill package that the job told the fake pip to install
+    tar       a copy of that package
+    docker    the calls of the fake docker
+
+Only GitHub has job outputs (`run.outputs`) and a job summary (`run.summary`).
 """
 
 import shutil
@@ -23,7 +29,7 @@ from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.reports import owned_files
 
 # The real command, with only setup and the lab faked. The fake runner passes the job's verdict in $FINDS.
-SWARMDRILL = f"""
+SWARMDRILL_SCRIPT = f"""
 import os, runpy, sys
 runpy.run_path({str(STARTUP / "sitecustomize.py")!r})
 sys.path[:0] = {[str(ROOT / "harness"), str(ROOT / "tests")]!r}
@@ -38,13 +44,16 @@ from swarmdrill._internal.cli.main import main
 sys.exit(main())
 """
 Job = Callable[..., ActionRun]
-github, gitlab = CiRunner.github, CiRunner.gitlab
+# The two values of `job`. They are unbound methods, so their first argument is the runner.
+github = CiRunner.github
+gitlab = CiRunner.gitlab
 
 
 @pytest.fixture
 def runner(tmp_path: Path) -> CiRunner:
+    """A fake CI runner that has the real swarmdrill command."""
     runner = CiRunner(tmp_path)
-    python_script(tmp_path / "bin" / "swarmdrill", SWARMDRILL)
+    python_script(tmp_path / "bin" / "swarmdrill", SWARMDRILL_SCRIPT)
     return runner
 
 
@@ -61,10 +70,13 @@ def files_with_private_key(runner: CiRunner) -> list[Path]:
 def keep_only_cached_certificates(runner: CiRunner) -> Path:
     """Delete the reports except the cached certificates, as between CI runs, and return their directory."""
     reports = runner.repository / "reports"
-    (reports / files.HISTORY_DIRECTORY).rename(runner.home / "cache")
+    certificates = reports / files.HISTORY_DIRECTORY
+    cache = runner.home / "cache"
+    certificates.rename(cache)
     shutil.rmtree(reports)
     reports.mkdir()
-    return (runner.home / "cache").rename(reports / files.HISTORY_DIRECTORY)
+    cache.rename(certificates)
+    return certificates
 
 
 @pytest.mark.parametrize("job", [github, gitlab])
@@ -73,8 +85,11 @@ def test_job_signs_with_the_secret_and_exits_with_the_drills_status(
     runner: CiRunner, job: Job, verdict: str, status: int
 ) -> None:
     options = "--publish-as-host --trials=1"
-    run = job(runner, verdict, key=read_text(runner.home / "ops.key").strip(), options=options, package="dist/a b.whl")
+    private_key = read_text(runner.home / "ops.key").strip()
+    run = job(runner, verdict, key=private_key, options=options, package="dist/a b.whl")
     assert run.status == status, run.log
+
+    # The envelope is the certificate with its signature.
     envelope = (runner.repository / "reports" / files.ENVELOPE_FILE).read_bytes()
     public_key = signature.read_public_key(runner.home / "ops.key.pub")
     certificate = signature.verify_envelope(envelope, public_key).certificate
@@ -96,12 +111,17 @@ def test_leftover_key_is_detected(runner: CiRunner) -> None:
 
 
 @pytest.mark.parametrize("job", [github, gitlab])
-def test_job_warns_without_a_key_and_fails_if_a_disaster_is_dropped(runner: CiRunner, job: Job) -> None:
+def test_job_warns_without_a_key(runner: CiRunner, job: Job) -> None:
     run = job(runner, "restores")
     assert run.status == 0
     assert "nobody can check" in run.log
     assert files_with_private_key(runner) == []
 
+
+@pytest.mark.parametrize("job", [github, gitlab])
+def test_job_fails_if_a_disaster_is_dropped(runner: CiRunner, job: Job) -> None:
+    """The first run certifies two disasters, stack-removed and swarm-left. The second passes, but covers only one."""
+    assert job(runner, "restores").status == 0
     keep_only_cached_certificates(runner)
     write_drill(runner.repository, "stack-removed")  # the drill no longer has the disaster swarm-left
     run = job(runner, "restores")
@@ -113,12 +133,14 @@ def test_job_warns_without_a_key_and_fails_if_a_disaster_is_dropped(runner: CiRu
 
 @pytest.mark.parametrize("job", [github, gitlab])
 def test_job_fails_if_a_failed_certificate_is_removed_from_the_cache(runner: CiRunner, job: Job) -> None:
+    """Three runs pass, fail and pass. The fourth must notice that the failed run's certificate has been deleted."""
     # GitHub passes the key itself. GitLab passes a path, because the key is in a CI variable of the type File.
     key = read_text(runner.home / "ops.key") if job is github else str(runner.home / "ops.key")
     assert job(runner, "restores", key=key).status == 0
     first_run_files = set(keep_only_cached_certificates(runner).iterdir())
     assert job(runner, "does-not-restore", key=key).status == 1
-    failed_run_files = set(keep_only_cached_certificates(runner).iterdir()) - first_run_files
+    files_of_both_runs = set(keep_only_cached_certificates(runner).iterdir())
+    failed_run_files = files_of_both_runs - first_run_files
     assert job(runner, "restores", key=key).status == 0
 
     # Someone hides the failed run, which is between two passing ones.
@@ -166,9 +188,9 @@ def test_action_caches_certificates_and_uploads_reports_after_a_failure(tmp_path
     # A plain CiRunner has a stub for swarmdrill, which only exits with the status `drill_result`.
     failed_run = CiRunner(tmp_path).github(drill_result="1")
     inputs_of_called_actions = [inputs for _name, inputs in failed_run.used]
-    cache_restore, _, cache_save, upload = inputs_of_called_actions
+    cache_restore, _node_cache_restore, cache_save, upload = inputs_of_called_actions
     assert cache_restore["path"] == cache_save["path"] == f"reports/{files.HISTORY_DIRECTORY}"
-    # The fake runner's run id is 7, and its attempt is 1.
+    # The key is the prefix that finds earlier caches (`restore-keys`), then the run id (7) and the attempt (1).
     assert cache_restore["key"] == cache_save["key"] == f"{cache_restore['restore-keys']}7-1"
     assert upload["path"] == "reports/"
 
@@ -180,7 +202,9 @@ def test_gitlab_template_always_caches_certificates_and_uploads_reports() -> Non
     artifacts = GITLAB_JOB["artifacts"]
     assert artifacts["when"] == "always"
     assert artifacts["paths"] == ["reports/"]
-    assert owned_files.junit_file_path(Path("nowhere/reports")).match(artifacts["reports"]["junit"])
+    junit_file = owned_files.junit_file_path(Path("nowhere/reports"))  # where swarmdrill writes it
+    junit_pattern = artifacts["reports"]["junit"]  # where GitLab looks for it
+    assert junit_file.match(junit_pattern)
 
 
 @pytest.mark.parametrize("name", ["certify", "upgrade"])
@@ -189,4 +213,5 @@ def test_workflow_passes_only_inputs_that_the_action_declares(name: str) -> None
     (step,) = (each for each in job["steps"] if each.get("uses") == "OWNER/swarmdrill@COMMIT")
     assert "key" in step["with"]
     assert set(step["with"]) <= set(ACTION["inputs"])
+    # The action must time out first, so that it can still report.
     assert int(ACTION["inputs"]["minutes"]["default"]) < job["timeout-minutes"]

@@ -7,6 +7,10 @@ fake drill's exit status. The fakes log to files, which `runner.read(NAME)` retu
     commands   the calls of swarmdrill
     steps      the calls of `cli.ci_job`, the helper module that both scripts use
     used.key   the key with which the drill signs its certificate
+    ops.key    the operator's real signing key (not a log: the runner creates it)
+
+A job must trust only its own branches with the real key, and only its own repository with passwords. The drill learns
+from `SWARMDRILL_JOB_IMAGES` which images the job has fetched for it. `run.summary` is GitHub's job summary.
 """
 
 import pytest
@@ -16,20 +20,28 @@ from fakes.programs import script
 
 # The CI job's environment. Every secret value starts with "hunter", so that a leak is easy to find.
 JOB_VARIABLES = {
-    "TAG": 'v1 "$(touch x)"',
-    "name": "lower",
+    "TAG": 'v1 "$(touch x)"',  # must arrive without shell expansion
+    "name": "lower",  # a variable with a lowercase name
     "DB_PASSWORD": "hunter2",
     "LOGIN": "hunter3",
-    "UNUSED": "hunter4",
+    "UNUSED": "hunter4",  # not in USED_VARIABLES
     "ACTIONS_RUNTIME_TOKEN": "hunter5",
     "SWARMDRILL_UNLOCK_KEY": "hunter6",
 }
 # The output of the step `list-variables`: each variable that the drill uses, after its kind. A "password" is for a
 # registry, and a "stack" variable is in a stack file. ACTIONS_RUNTIME_TOKEN and INPUT_KEY belong to the runner itself.
-USED_VARIABLES = "password LOGIN\n" + "".join(
-    f"stack {name}\n" for name in ("TAG", "name", "DB_PASSWORD", "ACTIONS_RUNTIME_TOKEN", "INPUT_KEY", "UNSET")
-)
+USED_VARIABLES = """\
+password LOGIN
+stack TAG
+stack name
+stack DB_PASSWORD
+stack ACTIONS_RUNTIME_TOKEN
+stack INPUT_KEY
+stack UNSET
+"""
+BAD_REQUEST_STATUS = 2
 NO_VERDICT_STATUS = 3
+# GitLab's variables for a merge request. It comes from a fork if its source is another project.
 MERGE_REQUEST = {"CI_MERGE_REQUEST_PROJECT_ID": "1", "CI_MERGE_REQUEST_SOURCE_PROJECT_ID": "1"}
 FORKED_MERGE_REQUEST = MERGE_REQUEST | {"CI_MERGE_REQUEST_SOURCE_PROJECT_ID": "2"}
 GITLAB_LOGIN = {"CI_REGISTRY": "private", "CI_REGISTRY_USER": "me", "CI_REGISTRY_PASSWORD": "a-password"}
@@ -68,24 +80,40 @@ def signed_with_real_key(runner):
     return runner.read("used.key").strip() == runner.read("ops.key").strip()
 
 
-def test_action_passes_the_variables_and_images_that_the_drill_uses(runner):
-    """The drill gets the variables in `USED_VARIABLES`, except the runner's own, plus `EXTRA` and the unlock key."""
+@pytest.fixture
+def trusted_run(runner):
+    """A successful scheduled run of the action, with the real key. Its input `variables` also asks for `EXTRA`."""
     run = runner.github(env=JOB_VARIABLES | {"EXTRA": "1"}, key=runner.read("ops.key"), variables="EXTRA")
     assert run.status == 0, run.log
+    return run
+
+
+@pytest.mark.usefixtures("trusted_run")
+def test_action_passes_the_variables_that_the_drill_uses(runner):
+    """The drill gets the variables in `USED_VARIABLES`, except the runner's own, plus `EXTRA` and the unlock key."""
     assert variables_passed_to_drill(runner) == {
         name: JOB_VARIABLES[name] for name in ("TAG", "name", "DB_PASSWORD", "LOGIN", "SWARMDRILL_UNLOCK_KEY")
     }
     environment = runner.drill_environment()
     assert environment["EXTRA"] == "1"
     assert "INPUT_KEY" not in environment
-    assert environment["SWARMDRILL_JOB_IMAGES"] == "built:1 private/db:1 public@sha256:ab"
-    assert "pull --quiet -- built:1" not in runner.read("docker")
+
+
+def test_action_passes_the_images_that_the_drill_uses(runner, trusted_run):
+    assert runner.drill_environment()["SWARMDRILL_JOB_IMAGES"] == "built:1 private/db:1 public@sha256:ab"
+    assert "pull --quiet -- built:1" not in runner.read("docker")  # the engine already has it
     assert "tag-pinned-image public@sha256:ab" in runner.read("steps")
-    assert "built:1 sha256:1234 (from the job)" in run.summary
-    assert "hunter" not in runner.read("docker") + run.log + run.summary
+    assert "built:1 sha256:1234 (from the job)" in trusted_run.summary
+
+
+def test_action_signs_with_the_real_key_and_leaks_no_secret(runner, trusted_run):
     assert signed_with_real_key(runner)
-    # One cache has the certificates (run 7, attempt 1), and the other the lab's nodes (key from `save-cache`).
-    assert cache_steps(run) == [
+    assert "hunter" not in runner.read("docker") + trusted_run.log + trusted_run.summary
+
+
+def test_action_restores_and_saves_two_caches(trusted_run):
+    """One has the certificates (of run 7, attempt 1). The other has the lab's nodes (key from `save-cache`)."""
+    assert cache_steps(trusted_run) == [
         ("restore", "swarmdrill-certificate--run-7-1"),
         ("restore", "swarmdrill-certificate--nodes-X64-newest"),
         ("save", "swarmdrill-certificate--run-7-1"),
@@ -100,7 +128,7 @@ def test_pull_request_gets_logins_but_neither_the_key_nor_earlier_certificates(r
     run = runner.github(context=context, env=JOB_VARIABLES, key=runner.read("ops.key"))
     assert run.status == 0, run.log
     assert not signed_with_real_key(runner)
-    assert "certificates" not in runner.read("commands")
+    assert "certificates" not in runner.read("commands")  # the command that checks earlier certificates
     certificate_cache_keys = [key for _, key in cache_steps(run) if "--run-" in key]
     assert certificate_cache_keys == []
     assert "private/db:1" in runner.drill_environment()["SWARMDRILL_JOB_IMAGES"]
@@ -148,16 +176,22 @@ def test_template_takes_images_from_artifacts_and_from_the_projects_registry(run
 
 
 @pytest.mark.parametrize(
-    ("variables", "is_fork"), [(MERGE_REQUEST, False), (FORKED_MERGE_REQUEST, True)], ids=["same project", "fork"]
+    ("variables", "gets_private_image", "expected_variables"),
+    [
+        pytest.param(MERGE_REQUEST, True, {"TAG", "DB_PASSWORD"}, id="same project"),
+        pytest.param(FORKED_MERGE_REQUEST, False, {"TAG"}, id="fork"),
+    ],
 )
-def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(runner, variables, is_fork):
+def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(
+    runner, variables, gets_private_image, expected_variables
+):
     run = runner.gitlab(key=runner.read("ops.key"), DB_PASSWORD="x", TAG="1", **GITLAB_LOGIN, **variables)
     assert run.status == 0, run.log
     assert not signed_with_real_key(runner)
     assert "certificates" not in runner.read("commands")
     has_private_image = "private/db:1" in runner.drill_environment()["SWARMDRILL_JOB_IMAGES"]
-    assert has_private_image == (not is_fork)
-    assert variables_passed_to_drill(runner).keys() == ({"TAG"} if is_fork else {"TAG", "DB_PASSWORD"})
+    assert has_private_image == gets_private_image
+    assert variables_passed_to_drill(runner).keys() == expected_variables
 
 
 @pytest.mark.parametrize(
@@ -174,7 +208,10 @@ def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(runner, va
 def test_both_jobs_pass_on_the_options_and_the_failure_of_upgrade_and_verify(
     runner, command, options, passed_options, is_signed
 ):
-    """The job's `options` must reach swarmdrill as `passed_options`. If `is_signed`, it also gets a signing key."""
+    """The job's `options` must reach swarmdrill as `passed_options`. If `is_signed`, it also gets a signing key.
+
+    For `upgrade`, the job adds --drill unless the options name a stack or a backup. `verify` signs only with --drill.
+    """
     run = runner.github(drill_result="1", command=command, options=options)
     assert run.status == 1
     assert run.outputs["verdict"] == "failed"
@@ -188,7 +225,7 @@ def test_both_jobs_pass_on_the_options_and_the_failure_of_upgrade_and_verify(
 @pytest.mark.parametrize(("name", "bad_value"), [("command", "clean"), ("minutes", "soon")])
 def test_action_rejects_bad_inputs_before_it_starts_a_container(runner, name, bad_value):
     run = runner.github(**{name: bad_value})
-    assert run.status == 2
+    assert run.status == BAD_REQUEST_STATUS
     assert runner.read("docker") == ""
     assert run.summary.startswith(f"## ? No verdict\n\nThe input `{name}` must be")
 

@@ -5,8 +5,7 @@ The commands are real, and the labs' results are fake. There are three drills (`
 others. So `merge 1 2` merges these two directories, into `reports`.
 
 The exit statuses are GOOD (all jobs passed), FAILED (a job failed), BAD_REQUEST (the input was rejected) and LAB_BROKE
-(a verdict is missing, for any reason). A drill passes unless a test sets its entry in `verdicts`;
-`DrillVerdict.DOES_NOT` means "does not restore".
+(a verdict is missing, for any reason). A drill passes unless a test sets its entry in `verdicts`.
 
 - A batch record (`batch.read`) is in each shard's directory. It has the start time (`began`) and the finished jobs
   by name (`ended`).
@@ -36,34 +35,51 @@ from swarmdrill._internal.reports.fleet import batch
 Capture = pytest.CaptureFixture[str]
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
 DAY_SECONDS = 24 * 3600
+DOES_NOT_RESTORE = DrillVerdict.DOES_NOT
 
 
 @pytest.fixture(autouse=True)
 def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
+    """Set up the three drills, and return their verdicts by name, for a test to change."""
     return set_up_three_drills(tmp_path, monkeypatch)
 
 
-def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Capture) -> None:
+@pytest.fixture
+def finished_shards(verdicts: Verdicts) -> None:
+    """Run both shards, without merging them."""
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
-    assert main(["merge", "1", "2"]) == ExitStatus.GOOD
-    # Each shard prints the partition: the assignment of jobs to shards, with its id.
-    partition = f"partition {batch.read(Path('1')).shard.partition}\n  1/2: shop\n  2/2: blog, wiki\n"
-    assert capsys.readouterr().out.count(partition) == 2
-    for name in ("blog", "shop", "wiki"):
-        assert main(["verify-certificate", f"reports/jobs/{name}"]) == ExitStatus.GOOD
-    assert main(["certificates", "--max-age=26h"]) == ExitStatus.GOOD
-    # Allure keeps a separate history for each job, although the fake jobs all report the same id.
-    results = Path("reports/allure-results").glob("*-result.json")
-    assert len({json.loads(path.read_bytes())["historyId"] for path in results}) == 3
 
 
 @pytest.fixture
-def merged_shards(verdicts: Verdicts) -> None:
+def merged_shards(finished_shards: None) -> None:
     """Run both shards, and merge them into `reports`."""
+    assert main(["merge", "1", "2"]) == ExitStatus.GOOD
+
+
+def test_each_shard_prints_the_same_partition(capsys: Capture) -> None:
+    """The partition is the assignment of jobs to shards."""
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.GOOD
+    partition_id = batch.read(Path("1")).shard.partition
+    partition = f"partition {partition_id}\n  1/2: shop\n  2/2: blog, wiki\n"
+    assert capsys.readouterr().out.count(partition) == 2
+
+
+@pytest.mark.usefixtures("merged_shards")
+def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge() -> None:
+    for name in ("blog", "shop", "wiki"):
+        assert main(["verify-certificate", f"reports/jobs/{name}"]) == ExitStatus.GOOD
+    assert main(["certificates", "--max-age=26h"]) == ExitStatus.GOOD
+
+
+@pytest.mark.usefixtures("merged_shards")
+def test_each_job_gets_its_own_history_in_the_allure_report() -> None:
+    """Allure links a test's runs by `historyId`. The fake jobs all write the same one, which must be made distinct."""
+    result_files = Path("reports/allure-results").glob("*-result.json")
+    history_ids = {json.loads(path.read_bytes())["historyId"] for path in result_files}
+    assert len(history_ids) == len(DRILLS)
 
 
 @pytest.mark.usefixtures("merged_shards")
@@ -93,7 +109,9 @@ def test_merge_reports_a_changed_certificate(capsys: Capture) -> None:
 
 
 @pytest.mark.parametrize(
-    ("verdict", "status"), [(DrillVerdict.DOES_NOT, ExitStatus.FAILED), (DrillVerdict.UNKNOWN, ExitStatus.LAB_BROKE)]
+    ("verdict", "status"),
+    [(DOES_NOT_RESTORE, ExitStatus.FAILED), (DrillVerdict.UNKNOWN, ExitStatus.LAB_BROKE)],
+    ids=["does not restore", "unknown"],
 )
 def test_bad_verdict_fails_the_batch_but_stops_no_other_job(
     verdicts: Verdicts, verdict: DrillVerdict, status: int
@@ -130,15 +148,22 @@ def test_old_certificate_does_not_count_for_a_job_that_wrote_none(
     assert not list(Path("reports").rglob("certificate*"))
 
 
-def test_drills_have_separate_histories_and_need_distinct_names(verdicts: Verdicts, capsys: Capture) -> None:
-    verdicts["blog"] = DrillVerdict.DOES_NOT
+def test_drills_have_separate_histories(verdicts: Verdicts) -> None:
+    verdicts["blog"] = DOES_NOT_RESTORE
     assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED
     assert main(["certificates", "--max-age=26h"]) == ExitStatus.FAILED
     assert main(["history"]) == ExitStatus.GOOD
     history = Path("reports/history/history.json").read_text()
     assert "procedure[blog]" in history
     assert "procedure[shop]" in history
-    # Two drill files with the same name are rejected, and the earlier documents of shop no longer count.
+
+
+def test_drills_with_the_same_name_are_rejected_and_earlier_documents_are_dropped(
+    verdicts: Verdicts, capsys: Capture
+) -> None:
+    verdicts["blog"] = DOES_NOT_RESTORE
+    assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED  # leaves a certificate for shop
+    # The copy gives shop's drill file the `name` of blog's.
     Path(SHOP_DRILL).write_text(Path(BLOG_DRILL).read_text())
     assert main(["certify", *DRILLS]) == ExitStatus.BAD_REQUEST
     assert "uses the same name" in capsys.readouterr().err
@@ -159,21 +184,16 @@ def test_missing_shard_fails_the_merge_until_it_has_run() -> None:
 
 @pytest.mark.usefixtures("merged_shards")
 def test_shard_that_began_a_day_before_the_other_is_stale_even_within_max_age(capsys: Capture) -> None:
-    old = batch.read(Path("2"))
-    batch.write(replace(old, began=old.began - DAY_SECONDS), Path("2"))
+    """--max-age admits both shards, but their start times are too far apart for one run."""
+    record = batch.read(Path("2"))
+    batch.write(replace(record, began=record.began - DAY_SECONDS), Path("2"))
     assert main(["merge", "1", "2", "--max-age=2d"]) == ExitStatus.LAB_BROKE
     assert "24 h older" in capsys.readouterr().err
 
 
-@pytest.fixture
-def finished_shards(verdicts: Verdicts) -> None:
-    """Run both shards, without merging them."""
-    assert run_shard(1) == ExitStatus.GOOD
-    assert run_shard(2) == ExitStatus.GOOD
-
-
 @pytest.mark.usefixtures("finished_shards")
 def test_rejected_rerun_makes_the_shards_earlier_result_stale() -> None:
+    """The invalid option ends the rerun before any job. The shard then has no verdict until it runs properly."""
     assert run_shard(2, "--managers=x") == ExitStatus.BAD_REQUEST
     assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert run_shard(2) == ExitStatus.GOOD
@@ -188,25 +208,34 @@ def backdate_by_two_weeks(shard_directory: Path) -> None:
 
 
 @pytest.mark.usefixtures("finished_shards")
-def test_old_shards_need_a_larger_max_age_and_hide_no_failure(verdicts: Verdicts) -> None:
+def test_old_shards_need_a_larger_max_age() -> None:
     backdate_by_two_weeks(Path("1"))
     backdate_by_two_weeks(Path("2"))
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST  # both are stale, so there is nothing to merge
     assert main(["merge", "1", "2", "--max-age=3w"]) == ExitStatus.GOOD
 
+
+@pytest.mark.usefixtures("finished_shards")
+def test_old_shard_hides_no_failure_of_a_new_one(verdicts: Verdicts) -> None:
+    backdate_by_two_weeks(Path("1"))
+    backdate_by_two_weeks(Path("2"))
+    assert main(["merge", "1", "2", "--max-age=3w"]) == ExitStatus.GOOD
     # Shard 1 runs again and fails. Shard 2 is still stale and so counts as missing, but the failure decides the status.
-    verdicts["shop"] = DrillVerdict.DOES_NOT
+    verdicts["shop"] = DOES_NOT_RESTORE
     assert run_shard(1) == ExitStatus.FAILED
     assert main(["merge", "1", "2"]) == ExitStatus.FAILED
 
 
 def test_shards_with_another_stack_or_commit_are_rejected(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     run_shard(2)
-    # Shard 1 runs after a change to a stack, and then once more at another commit.
+
+    # Shard 1 runs after a change to a stack.
     Path("wiki/compose.yaml").write_text("services: {other: {image: nginx}}\n")
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "are from different runs (wiki: " in capsys.readouterr().err
+
+    # Shard 1 runs once more, at the commit "decade".
     monkeypatch.setattr(facts, "read_source_tree", lambda _: {"commit": "decade", "clean": True})
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
@@ -223,17 +252,18 @@ def write_profile(*jobs: str) -> str:
 def test_job_that_the_profile_requires_but_the_batch_lacks_fails_each_shard_and_the_merge(
     verdicts: Verdicts, capsys: Capture
 ) -> None:
-    option = write_profile("blog", "gone")
-    assert run_shard(1, option) == ExitStatus.BAD_REQUEST
-    assert run_shard(2, option) == ExitStatus.BAD_REQUEST
+    profile_option = write_profile("blog", "gone")  # there is no drill called "gone"
+    assert run_shard(1, profile_option) == ExitStatus.BAD_REQUEST
+    assert run_shard(2, profile_option) == ExitStatus.BAD_REQUEST
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert capsys.readouterr().err.count("the profile requires the job gone,") == 3  # each shard and the merge
-    assert all("job gone" in Path(directory, "junit/no-verdict.xml").read_text() for directory in ("1", "2", "reports"))
+    for directory in ("1", "2", "reports"):
+        assert "job gone" in Path(directory, "junit/no-verdict.xml").read_text()
     assert len(list(Path("reports").glob("jobs/*/certificate.json"))) == len(DRILLS)  # the other jobs still ran
 
     # A failed drill outranks the missing job.
-    verdicts["shop"] = DrillVerdict.DOES_NOT
-    assert run_shard(1, option) == ExitStatus.FAILED
+    verdicts["shop"] = DOES_NOT_RESTORE
+    assert run_shard(1, profile_option) == ExitStatus.FAILED
     assert main(["merge", "1", "2"]) == ExitStatus.FAILED
 
     # Shard 1 runs again without the profile. Shards with different profiles cannot be merged.
@@ -274,15 +304,15 @@ def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch:
     assert main(["certify", SHOP_DRILL]) == ExitStatus.GOOD
     Path(SHOP_DRILL).write_text(Path(SHOP_DRILL).read_text().replace(", swarm-left", ""))
     assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED
-    assert {name: job.status for name, job in batch.read(Path("reports")).ended.items()} == {
-        "blog": ExitStatus.GOOD,
-        "shop": ExitStatus.FAILED,
-    }
+    finished_jobs = batch.read(Path("reports")).ended
+    status_by_job = {name: job.status for name, job in finished_jobs.items()}
+    assert status_by_job == {"blog": ExitStatus.GOOD, "shop": ExitStatus.FAILED}
     assert main(["certificates"]) == ExitStatus.GOOD  # both certificates themselves say "restores"
 
 
 def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Capture) -> None:
-    verdicts["blog"] = DrillVerdict.DOES_NOT
+    """Shard 1 passes, but its rerun is rejected. The merge counts it as missing, and reports shard 2's failure."""
+    verdicts["blog"] = DOES_NOT_RESTORE
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(1, "--disaster=none") == ExitStatus.BAD_REQUEST
     assert run_shard(2) == ExitStatus.FAILED
@@ -293,14 +323,15 @@ def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts,
 def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
+    """Two version pairs are each upgraded in two random orders (seeds). One of the four jobs fails."""
     commands = []
 
     def run_fake_job(command: Sequence[str]) -> int:
         """Check that the job's command line is valid, record it, and write an empty result."""
         arguments = command[3:]  # without `python -m swarmdrill`
         assert main([*arguments, "--plan"]) == ExitStatus.GOOD
-        # The batch appends three options to the job's own arguments.
-        *job_arguments, _, reports_option, _ = arguments
+        # The batch appends three options to the job's own arguments: a setting, --reports-dir and --lang.
+        *job_arguments, _setting, reports_option, _language = arguments
         commands.append(tuple(job_arguments))
         reports = Path(reports_option.removeprefix("--reports-dir="))
         reports.mkdir(parents=True)
@@ -313,7 +344,7 @@ def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
         monkeypatch.setenv("SWARMDRILL_SHARD", f"{number}/2")
         main(["upgrade", *PAIR_OPTIONS, "--order=random", "--trials=2", f"--reports-dir={number}"])
     assert len(commands) == len(set(commands)) == 4  # two pairs, two seeds each
-    capsys.readouterr()
+    capsys.readouterr()  # discard the output of the shards
     assert main(["merge", "1", "2"]) == ExitStatus.FAILED
     assert "✗ 26.1.5-to-28.5.2-seed-1: failed" in capsys.readouterr().out
 

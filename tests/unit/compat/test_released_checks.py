@@ -8,6 +8,8 @@ The fixture `course` is the old form of a drill's shared state. The old names me
     course.found   the findings
     said(...)      a translatable text, now `message(...)`
     doubts(...)    the causes of an unknown verdict
+    users_state    reads the swarm's objects, such as its services and secrets
+    members        lists the swarm's nodes
     WayBack        the waits for the phases of a recovery; each method returns whether its phase was reached
 """
 
@@ -37,27 +39,41 @@ from swarmdrill.workload import services
 
 @pytest.fixture
 def cluster(course):
+    """The simulated swarm, which has three managers."""
     return course.cast.cluster
 
 
-def test_way_back_records_each_phase_that_it_reaches(course, cluster):
-    phase_waits = WayBack(cluster, course.pulse, time.time())
+@pytest.fixture
+def phase_waits(course, cluster):
+    """A `WayBack` for a recovery that begins now.
+
+    It records the duration of each phase that it reaches in `spans`, and why any other was missed in `problems`.
+    """
+    return WayBack(cluster, course.pulse, time.time())
+
+
+def test_way_back_records_each_phase_that_it_reaches(phase_waits, cluster):
     assert phase_waits.managers() == cluster.managers
-    assert phase_waits.led()  # there is a leader
-    assert phase_waits.complete(problems=lambda _: [])  # all nodes are ready
-    assert phase_waits.served(expected={}, lost=False)  # the probes pass
-    assert phase_waits.run()  # the services run
-    assert phase_waits.found(service=None)  # service discovery works, checked with a new probe service
-    phases = ["leader", "nodes ready", "users served", "services run", "discovery whole"]
-    assert [span.what for span in phase_waits.spans] == phases  # a span is the time that one phase took
+    # Each key is the name under which that method records its phase. The waits run in this order.
+    is_reached_by_phase = {
+        "leader": phase_waits.led(),
+        "nodes ready": phase_waits.complete(problems=lambda _: []),
+        "users served": phase_waits.served(expected={}, lost=False),  # the probes pass
+        "services run": phase_waits.run(),
+        "discovery whole": phase_waits.found(service=None),  # the tasks of a new probe service find each other
+    }
+    assert all(is_reached_by_phase.values()), is_reached_by_phase
+    recorded_phases = [span.what for span in phase_waits.spans]
+    assert recorded_phases == list(is_reached_by_phase)
     assert phase_waits.problems == {}
 
 
-def test_way_back_records_why_a_phase_was_not_reached(course, cluster):
-    phase_waits = WayBack(cluster, course.pulse, time.time())
+def test_way_back_records_why_a_phase_was_not_reached(phase_waits, cluster):
+    # "nodes ready" is missed, because the `problems` callback keeps reporting one.
     assert not phase_waits.complete(problems=lambda _: [said("no leader")])
-    # The probe "page" never passes. `lost` means that a service is gone, which shortens the wait.
+    # "users served" is missed, because the probe "page" never passes. `lost` (a service is gone) shortens the wait.
     assert not phase_waits.served(expected={"page": 1}, lost=True)
+    # "leader" is missed, because no manager runs.
     cluster.stop_docker(cluster.managers)
     assert not phase_waits.led()
     assert phase_waits.spans == []
@@ -70,7 +86,8 @@ def test_machine_list_helpers_omit_a_down_node_and_put_the_leader_first(cluster,
     fake_time.sleep(60)  # long enough for the swarm to mark the node as down
     omitted_machines = set(cluster.machines) - set(active(cluster).machines)
     assert omitted_machines == {stopped}
-    assert led_first(cluster).machines[0] == wait_for_leader(cluster)
+    first_machine, *_ = led_first(cluster).machines
+    assert first_machine == wait_for_leader(cluster)
 
 
 def test_service_without_a_task_is_idle(cluster, monkeypatch):
@@ -90,20 +107,24 @@ def test_service_without_a_task_is_idle(cluster, monkeypatch):
     ids=["no image", "image needs a registry"],
 )
 def test_unavailable_image_is_rejected(course, service, error):
-    # With `str` as `expand_variables`, the stack's values stay unchanged. The nodes have only the image nginx.
-    stack = Mock(services={"web": service}, expand_variables=str, file=course.order.drill.file)
+    """`known` lists the images that the nodes have. The service is rejected until it uses one of them."""
+    drill = course.order.drill
+    leave_unchanged = str  # the stack has no variables to expand
+    stack = Mock(services={"web": service}, expand_variables=leave_unchanged, file=drill.file)
     with pytest.raises(UsageProblem, match=error):
-        serving.require_images(course.order.drill, {"app": stack}, known=["nginx"])
+        serving.require_images(drill, {"app": stack}, known=["nginx"])
+
     stack.services = {"web": {"image": "nginx"}}
-    serving.require_images(course.order.drill, {"app": stack}, known=["nginx"])
+    serving.require_images(drill, {"app": stack}, known=["nginx"])  # does not raise
 
 
 def test_probe_of_an_unpublished_port_is_rejected(course):
     without_probes = course.order.drill
     no_stacks = {}  # so no port is published
     no_mesh_problem = ""  # the lab has an ingress mesh
-    serving.require_reachable(without_probes, no_stacks, mesh=no_mesh_problem)
+    serving.require_reachable(without_probes, no_stacks, mesh=no_mesh_problem)  # does not raise
 
+    # A `ReadDrill` pairs the path of a drill file (`file`) with its parsed content (`drill`).
     content = without_probes.drill.model_copy(update={"probes": [Probe(http="http://{node}:81/")]})
     with_probe = ReadDrill(without_probes.file, content)
     with pytest.raises(UsageProblem, match="port 81"):
@@ -111,7 +132,10 @@ def test_probe_of_an_unpublished_port_is_rejected(course):
 
 
 def test_lost_nodes_names_a_node_that_is_not_listed(cluster):
-    """`former={}` means that no machine was replaced."""
+    """`lost_nodes` yields a finding for each machine that is not among the swarm's nodes.
+
+    `former={}` means that no machine was replaced.
+    """
     swarm_objects = users_state(cluster.managers[0])
     nodes = members(cluster)
     assert [*lost_nodes(swarm_objects, nodes, cluster.machines, former={})] == []
@@ -121,6 +145,7 @@ def test_lost_nodes_names_a_node_that_is_not_listed(cluster):
 
 
 def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
+    """A digest comes from the secret's file in a container, so a secret that no container mounts has none."""
     for name in ("mounted", "unused"):
         # `typed(LINE)` runs `docker LINE`.
         cluster.client.typed(f"secret create {name} -", stdin="text", why=said("restore")).or_raise()
@@ -129,6 +154,7 @@ def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
 
 
 def test_unreachable_machine_makes_the_verdict_unknown(course, monkeypatch):
+    """The health report shows no problem, so the only cause is that manager3 did not answer."""
     monkeypatch.setattr("swarmdrill.compat.judging.read_drill_health", lambda *_, **__: LabHealth(()))
     course.found = [Reason(Cause.NO_LEADER, said("no leader"))]
     # `docker` lists Docker's own failures, and `reached` the machines that answered.

@@ -3,6 +3,7 @@
 
 The tests use the old names on purpose:
 - `said` is now `message`, `Roster` is the swarm's size, and `Administrator` installs engines.
+- `course.procedure` is the backup procedure, and a rehearsal is an upgrade that is performed in a lab.
 - `way_back` has the rollback results.
 - A `Regression` (first called `Harm`) is something that an upgrade made worse. `waited` marks one that is a timeout.
 - `Fairness` guards against blaming the upgrade for a timeout on an overloaded host.
@@ -38,6 +39,7 @@ from swarmdrill.upgrade.outcome import Decision, RollbackMethod, RollbackResult
 from swarmdrill.upgrade.request import UpgradeRequest
 from swarmdrill.upgrade.restored import origin
 
+# Two findings: definite damage, and a wait that ran out, which a slow host could also cause.
 LOSS = Reason(Cause.OBJECTS_LOST, said("a is lost"))
 TIMEOUT = Reason(Cause.NO_LEADER, said("no leader"))
 
@@ -55,15 +57,23 @@ def test_regression_knows_whether_it_is_a_timeout():
     ids=["no regression", "a regression"],
 )
 def test_decision_accepts_an_upgrade_run(changes, verdict):
-    """`UpgradeRun` is the legacy class for the results of a rehearsal (an upgrade in a lab). It must survive pickling.
+    """`UpgradeRun` is the legacy class for the results of a rehearsal. It must survive pickling.
 
     `changes` are its regressions. `step()` builds the result of upgrading one machine.
     """
     rollback = RollbackResult(RollbackMethod.BACKUP, after=1, works=True, found="")
-    # `crowded` lists the services whose tasks are unbalanced after the upgrade.
-    fields = {"steps": [step()], "requests": REQUESTS, "way_back": [rollback], "crowded": ["web"], "changes": changes}
-    upgrade = run.UpgradeRun(UpgradeRequest(VERSIONS, MOVES), Roster(managers=1, workers=0), compared=True, **fields)
-    outcome = decide_outcome(pickle.loads(pickle.dumps(upgrade)))
+    upgrade = run.UpgradeRun(
+        UpgradeRequest(VERSIONS, MOVES),
+        Roster(managers=1, workers=0),
+        compared=True,  # the swarm's state after the upgrade was compared with that before
+        steps=[step()],
+        requests=REQUESTS,
+        way_back=[rollback],
+        crowded=["web"],  # the services whose tasks are unbalanced after the upgrade
+        changes=changes,
+    )
+    unpickled_upgrade = pickle.loads(pickle.dumps(upgrade))
+    outcome = decide_outcome(unpickled_upgrade)
     assert outcome.verdict == verdict
     assert outcome.compared is True
     assert outcome.crowded == ["web"]
@@ -73,12 +83,15 @@ def test_decision_accepts_an_upgrade_run(changes, verdict):
 
 def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeypatch):
     """The current code stores grouped results. They must appear in the flat fields that earlier releases had."""
+    upgrade = carry_out.DrilledUpgrade(UpgradeRequest(VERSIONS, MOVES), Roster(managers=3, workers=0))
 
     def failing_first_stage(installer, _):
         """Replace the rehearsal's first stage: record a change and a workaround, then break the lab."""
         # The rehearsal ignores the fields that the drill file accepts, and also those that change with the version.
-        assert set(course.aside) < set(installer.context.ignored)
-        upgrade.changes += [LOSS]  # `upgrade` is created below, before this stage runs
+        ignored_by_drill_file = set(course.aside)
+        ignored_by_rehearsal = set(installer.context.ignored)
+        assert ignored_by_drill_file < ignored_by_rehearsal
+        upgrade.changes += [LOSS]
         installer.remarks.append("a workaround")
         raise LabBroken(said("no route"))
 
@@ -87,7 +100,6 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
     monkeypatch.setattr(cluster.lab, "plan", lambda: SimpleNamespace(pace=2.0), raising=False)
     monkeypatch.setattr(type(cluster), "daemon_json", "", raising=False)
     monkeypatch.setattr(run, "_fetch_engines", failing_first_stage)
-    upgrade = carry_out.DrilledUpgrade(UpgradeRequest(VERSIONS, MOVES), Roster(managers=3, workers=0))
     with pytest.raises(LabBroken):
         upgrade.carry_out(course.order, cluster, course.client)  # runs the rehearsal
     assert upgrade.broke == "no route"  # the lab's failure
@@ -103,18 +115,20 @@ def test_state_is_read_through_the_course(course):
     nodes = swarm_objects.beginning("node/")  # selects by prefix
     assert {each.name for each in nodes} == {"manager1", "manager2", "manager3"}
 
-    assert comparing.placements(course) == {}
+    assert comparing.placements(course) == {}  # where each service runs; the simulated swarm has none
 
 
 def test_lost_volumes_are_read_through_the_course(course, monkeypatch):
-    monkeypatch.setattr(comparison, "cluster_volumes", lambda _: ["kept"])
     volumes_before = ["kept", "gone"]
+    volumes_after = ["kept"]
+    monkeypatch.setattr(comparison, "cluster_volumes", lambda _: volumes_after)
     assert comparing.lost_volumes(course, volumes_before) == [Regression("volume/gone is lost")]
 
 
 @pytest.mark.usefixtures("leaderless")
 def test_comparisons_report_a_missing_leader(course):
-    objects_before = comparing.held(course)
+    """Five old functions wait for the swarm. Each reports the failure in its own way, and leaves a checkpoint."""
+    objects_before = comparing.held(course)  # reads the swarm's objects
     regressions = comparing.changes(course, objects_before, seconds=1)
     assert {type(each) for each in regressions} == {Regression}
     assert "no-leader" in comparison.workload_failures(course, said("restore"), since=0)
@@ -128,6 +142,7 @@ def test_comparisons_report_a_missing_leader(course):
 
 @pytest.mark.usefixtures("leaderless")
 def test_backup_replaces_the_earlier_findings(course):
+    """After a backup, the course has only that backup's findings: here, that Docker is stopped."""
     course.found = [LOSS]
     with pytest.raises(ConditionNotMet, match="cannot be managed after the backup"):
         ways_back.backed_up(course)  # takes a backup
@@ -166,12 +181,17 @@ def test_overloaded_host_excuses_a_timeout_but_not_a_loss(course):
 def test_installer_waits_for_the_workload_of_its_course(course):
     """The installation itself (`change`) is faked. The wait after it fails, and leaves a checkpoint in the course."""
     installer = changing.Administrator(course, {})
-    # Positional, as in earlier releases: why nodes were replaced, seconds, seconds without a leader, and the problem.
-    successful_change = EngineChange("", 1, None, "")
+    # The fields of an `EngineChange`, which are passed by position, as in earlier releases.
+    replacement_reason = ""  # the nodes were not replaced
+    seconds = 1
+    leaderless_seconds = None  # there was no election
+    problem = ""
+    successful_change = EngineChange(replacement_reason, seconds, leaderless_seconds, problem)
     installer.change = lambda *_: successful_change
-    installer.wait_back([])  # the old name of `wait_ready` still exists
+    no_machines = []
+    installer.wait_back(no_machines)  # the old name of `wait_ready` still exists
     with pytest.raises(ConditionNotMet):
-        installer.change_and_settle([], VERSIONS[1])
+        installer.change_and_settle(no_machines, VERSIONS[1])  # to the upgrade's target version
     assert installer.cluster == course.cast.cluster
     assert len(course.checkpoints) == 1
 
@@ -189,6 +209,7 @@ def test_backup_of_a_restored_swarm_restarts_the_services_that_stay_stopped(cour
     installer.start = Mock()
     assert origin.restore_swarm(None, installer) == ["volume data"]
 
+    # The service has a running task, but its restart policy will not bring it back after Docker has stopped.
     service_that_stays_stopped = Mock(Service, running=[1], always_restarts=False)
     course.baseline = Observation({}, services={"once": service_that_stays_stopped})
     course.procedure.backup(course.cast)

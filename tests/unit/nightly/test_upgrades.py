@@ -3,6 +3,8 @@
 A drill upgrades a swarm from one Docker version to another (a pair), in a `Variant`: a node order or special workload.
 `find_reproduced` maps the id of each bug that a drill could have shown to whether it occurred. A drill's verdict is GO
 (the upgrade is safe), NO-GO, or UNKNOWN (the drill could not tell).
+
+After the upgrade, a drill tries two rollbacks: installing the old engines again (a downgrade), and restoring a backup.
 """
 
 from dataclasses import replace
@@ -31,6 +33,8 @@ from swarmdrill._internal.pipeline.request.drill_file import read_drill
 FOUR_VERSIONS = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
 SWARM_SIZE = SwarmSize(managers=2, workers=0)
 # In a `RollbackResult`, `after` is the number of upgrade steps before it, and `found` describes the result.
+# `read` says whether the old engines loaded every object of the upgraded state.
+SUCCESSFUL_DOWNGRADE = RollbackResult(RollbackMethod.ENGINES, after=2, works=True, found="", read=True)
 ROLLBACK_FROM_BACKUP = RollbackResult(RollbackMethod.BACKUP, after=2, works=True, found="")
 
 
@@ -51,16 +55,16 @@ def upgrade_outcome(
     - `silent`: the targets whose monitoring stopped.
     """
     healthy_step = {"ingress": "", "calls": [Call("promote", "manager1")]}
+    first_step_fields = healthy_step | (first_step or {})
+    last_step_fields = healthy_step | (last_step or {})
     fields = {
         "request": UpgradeRequest(VERSIONS, SWARM_SIZE.parse_moves("follower1,leader")),
         "roster": SWARM_SIZE,
-        "steps": [step(**healthy_step | (first_step or {})), step(**healthy_step | (last_step or {}))],
-        "way_back": [
-            RollbackResult(RollbackMethod.ENGINES, after=2, works=True, found="", read=True),
-            ROLLBACK_FROM_BACKUP,
-        ],
+        "steps": [step(**first_step_fields), step(**last_step_fields)],
+        "way_back": [SUCCESSFUL_DOWNGRADE, ROLLBACK_FROM_BACKUP],
     }
-    return decide_outcome(successful_upgrade(**fields | overrides))
+    fields.update(overrides)
+    return decide_outcome(successful_upgrade(**fields))
 
 
 def failed_downgrade(*, old_engines_read_state: bool | None) -> list[RollbackResult]:
@@ -105,22 +109,30 @@ class TestReportedBugs:
     @pytest.mark.parametrize(
         "outcome",
         [
-            upgrade_outcome(first_step={"discovery": "manager1 does not find web"}),
-            upgrade_outcome(way_back=failed_downgrade(old_engines_read_state=True)),
-            upgrade_outcome(way_back=failed_downgrade(old_engines_read_state=None)),
-            upgrade_outcome(first_step={"calls": [Call("scale", "manager1", problem="refused")]}),
-            upgrade_outcome(
-                last_step={"ingress": "not joined", "calls": [Call("promote", "manager1", problem="no leader")]}
+            pytest.param(upgrade_outcome(first_step={"discovery": "manager1 does not find web"}), id="discovery fails"),
+            # E4 needs old engines that are known not to have read the state.
+            pytest.param(
+                upgrade_outcome(way_back=failed_downgrade(old_engines_read_state=True)),
+                id="downgrade fails after reading the state",
             ),
-            upgrade_outcome(last_step={"serving": "web does not run"}),
-        ],
-        ids=[
-            "discovery fails",
-            "downgrade fails after reading the state",
-            "downgrade fails for an unknown reason",
-            "another command is refused",
-            "symptoms in the wrong step",
-            "another service is down",
+            pytest.param(
+                upgrade_outcome(way_back=failed_downgrade(old_engines_read_state=None)),
+                id="downgrade fails for an unknown reason",
+            ),
+            # moby#38124 concerns only membership changes.
+            pytest.param(
+                upgrade_outcome(first_step={"calls": [Call("scale", "manager1", problem="refused")]}),
+                id="another command is refused",
+            ),
+            # moby#35941 and moby#38124 need mixed versions, which end with the last step.
+            pytest.param(
+                upgrade_outcome(
+                    last_step={"ingress": "not joined", "calls": [Call("promote", "manager1", problem="no leader")]}
+                ),
+                id="symptoms in the wrong step",
+            ),
+            # moby#47331 concerns only the service `host-bits`.
+            pytest.param(upgrade_outcome(last_step={"serving": "web does not run"}), id="another service is down"),
         ],
     )
     def test_unrelated_fault_matches_no_reported_bug(self, outcome: UpgradeOutcome) -> None:
@@ -138,6 +150,7 @@ class TestUntestedBugs:
         assert find_reproduced(upgrade_outcome(silent=["the page"]), Variant.LEADER_FIRST) == {}
 
     def test_failed_downgrade_proves_nothing_if_the_upgrade_lost_an_object(self) -> None:
+        """The object may be missing after the downgrade because the upgrade lost it, and not because of E4."""
         lost_config = difference_finding(message("config/page is lost"))
         outcome = upgrade_outcome(changes=[lost_config], way_back=failed_downgrade(old_engines_read_state=False))
         assert "E4" not in find_reproduced(outcome, Variant.LEADER_LAST)
@@ -157,14 +170,22 @@ def make_record(outcome: UpgradeOutcome | str, from_version: str = "26.1.5") -> 
     return record.build_record(PlannedPair(from_version, "28.5.2", Variant.LEADER_LAST), commit, outcome)
 
 
-def test_page_shows_every_stored_outcome(tmp_path: Path) -> None:
+@pytest.fixture
+def stored_records(tmp_path: Path) -> Any:
+    """Four records, stored in two batches and read back: a GO, a NO-GO and an UNKNOWN from 26.1.5, and a GO from
+    20.10.24. The last is a GO although its downgrade failed, because the rollback from the backup worked.
+    """
     records_file = tmp_path / "records.json"
     record.append_records([make_record(upgrade_outcome()), make_record(OUTCOME_BY_BUG["moby#35941"])], records_file)
     record.append_records(
         [make_record("the lab broke"), make_record(OUTCOME_BY_BUG["E4"], from_version="20.10.24")], records_file
     )
-    records = record.read_records(records_file)
-    text = page.update_page(f"{page.BEGIN}\n{page.END}\n", records)
+    return record.read_records(records_file)
+
+
+def test_page_shows_every_stored_outcome(stored_records: Any) -> None:
+    empty_page = f"{page.BEGIN}\n{page.END}\n"  # the tables go between these two markers
+    text = page.update_page(empty_page, stored_records)
     # The first table has a row for each pair of versions. Its columns are: from, to, decisions, upgrade method,
     # management outage, service outage, and the rollbacks that worked without a restore.
     assert "| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 | packages replaced | 0.0 s | 0.4 s | 0 of 1 |" in text
@@ -173,7 +194,10 @@ def test_page_shows_every_stored_outcome(tmp_path: Path) -> None:
     assert "| sometimes: 1 of 3 drills across 2 version pairs | 26.1.5 to 28.5.2, leader last |" in text
     for phrase in ("not joined", "the lab broke", "without a restore failed: refused", "| not tried |"):
         assert phrase in text
-    svg = ElementTree.fromstring(page.picture(records))
+
+
+def test_picture_has_a_symbol_for_every_stored_outcome(stored_records: Any) -> None:
+    svg = ElementTree.fromstring(page.picture(stored_records))
     symbols = [element.text for element in svg.iter() if element.text in ("✓", "✗", "?")]
     assert "".join(symbols) == "✓" + "✓✗?" + "✓✗?", "the drill from 20.10.24, the three from 26.1.5, and the legend"
 
@@ -188,6 +212,7 @@ def test_only_drills_without_a_decision_are_repeated() -> None:
 
 
 def test_nightly_fails_on_an_undecided_drill_but_not_on_a_no_go(tmp_path: Path) -> None:
+    """A NO-GO is a valid result about Docker, so it passes like the GO. Only the drill with a broken lab fails."""
     records = [make_record(upgrade_outcome()), make_record(OUTCOME_BY_BUG["moby#35941"]), make_record("the lab broke")]
     junit.write(tmp_path / "upgrades.xml", [*map(as_junit_case, records)])
     assert runner.count_tests(tmp_path / "upgrades.xml") == Counts(passed=2, failed=1, skipped=0)

@@ -1,5 +1,8 @@
-"""Three lint rules for the source: only `Engine` runs docker on nodes, only listed modules lengthen timeouts for slow
-hosts, and machines are compared with `==` rather than `is`.
+"""Three lint rules for the source, followed by tests which show that each rule detects what it should.
+
+1. Only `Engine` runs docker on nodes, so that every call has a timeout and its failure is classified.
+2. Only listed modules lengthen timeouts for slow hosts.
+3. Machines are compared with `==` rather than `is`.
 
 A rule takes source code and returns what breaks it. `violations(paths, rule)` returns the non-empty results by path.
 """
@@ -18,12 +21,8 @@ PACKAGE = ROOT / "harness" / "swarmdrill" / "_internal"
 ENGINE_MODULE = PACKAGE / "lab" / "swarm" / "engine.py"
 # The packages that work with lab nodes. The others run this host's client, or only mention commands in messages.
 NODE_PACKAGES = ("lab/swarm", "lab/workload", "lab/faults", "members", "observe", "procedures", "pytestplugin")
-NODE_SOURCES = tuple(
-    path
-    for folder in (*(PACKAGE / name for name in NODE_PACKAGES), ROOT / "scenarios", ROOT / "tests" / "drills")
-    for path in sorted(folder.rglob("*.py"))
-    if path != ENGINE_MODULE
-)
+NODE_FOLDERS = (*(PACKAGE / name for name in NODE_PACKAGES), ROOT / "scenarios", ROOT / "tests" / "drills")
+NODE_SOURCES = tuple(path for folder in NODE_FOLDERS for path in sorted(folder.rglob("*.py")) if path != ENGINE_MODULE)
 OTHER_SOURCES = tuple(
     path for path in sorted(PACKAGE.parent.rglob("*.py")) if path != ENGINE_MODULE and path not in NODE_SOURCES
 )
@@ -75,20 +74,23 @@ def called_name(call: ast.Call) -> str:
 
 
 def direct_docker_commands(source: str) -> list[str]:
-    """Return the docker commands passed to a shell, directly or through variables. A call's `why` argument is ignored,
-    because it only describes the command.
-    """
+    """Return the docker commands passed to a shell, directly or through variables."""
     tree = parse(source)
     assigned_strings = strings_by_name(tree)
     strings: list[str] = []
+    for argument in shell_call_arguments(tree):
+        strings += string_literals_in(argument)
+        for name in names_in(argument):
+            strings += assigned_strings.get(name, ())
+    return [text for text in strings if DOCKER_COMMAND.search(text)]
+
+
+def shell_call_arguments(tree: ast.AST) -> Iterator[ast.expr]:
+    """Yield the arguments of each call that runs a shell command, except `why`, which only describes the command."""
     for node in walk(tree):
         if isinstance(node, ast.Call) and called_name(node) in SHELL_CALLS:
-            keyword_values = [keyword.value for keyword in node.keywords if keyword.arg != "why"]
-            for argument in (*node.args, *keyword_values):
-                strings += string_literals_in(argument)
-                for name in names_in(argument):
-                    strings += assigned_strings.get(name, ())
-    return [text for text in strings if DOCKER_COMMAND.search(text)]
+            yield from node.args
+            yield from (keyword.value for keyword in node.keywords if keyword.arg != "why")
 
 
 def assigned_values(tree: ast.AST) -> dict[str, list[ast.expr]]:
@@ -121,10 +123,12 @@ def strings_by_name(tree: ast.AST) -> Mapping[str, list[str]]:
         literals_by_name[name] = [text for value in values for text in string_literals_in(value)]
         used_names = {each for value in values for each in names_in(value)}
         dependencies_by_name[name] = used_names & values_by_name.keys()
-    return {
-        name: [text for each in reachable_names(name, dependencies_by_name) for text in literals_by_name[each]]
-        for name in values_by_name
-    }
+
+    strings: dict[str, list[str]] = {name: [] for name in values_by_name}
+    for name in values_by_name:
+        for source_name in reachable_names(name, dependencies_by_name):
+            strings[name] += literals_by_name[source_name]
+    return strings
 
 
 def reachable_names(start: str, dependencies_by_name: Mapping[str, set[str]]) -> list[str]:
@@ -142,29 +146,23 @@ def names_in(node: ast.AST) -> list[str]:
 def uncalled_run_methods(source: str) -> list[str]:
     """Return the run methods that are passed around uncalled, which would hide their arguments from this check."""
     tree = parse(source)
-    called = {id(node.func) for node in walk(tree) if isinstance(node, ast.Call)}
-    return [
-        ast.unparse(node)
-        for node in walk(tree)
-        if isinstance(node, ast.Attribute) and node.attr in RUN_METHODS and id(node) not in called
-        if not ast.unparse(node).startswith("copy_context().")  # `contextvars.Context.run` is unrelated
-    ]
+    called_expressions = {node.func for node in walk(tree) if isinstance(node, ast.Call)}
+    run_methods = [node for node in walk(tree) if isinstance(node, ast.Attribute) and node.attr in RUN_METHODS]
+    uncalled = [ast.unparse(node) for node in run_methods if node not in called_expressions]
+    return [text for text in uncalled if not text.startswith("copy_context().")]  # `Context.run` is unrelated
 
 
 def stored_docker_commands(source: str) -> list[str]:
-    """Return the assigned strings that start with a docker command."""
-    assigned = (node for node in walk(parse(source)) if isinstance(node, ast.Assign | ast.AnnAssign))
-    return [
-        text
-        for each in assigned
-        if each.value is not None
-        for text in string_literals_in(each.value)
-        if re.match(r"docker [a-z]", text)
-    ]
+    """Return the assigned strings that start with a docker command. Another module could pass them to a shell."""
+    strings: list[str] = []
+    for node in walk(parse(source)):
+        if isinstance(node, ast.Assign | ast.AnnAssign) and node.value is not None:
+            strings += string_literals_in(node.value)
+    return [text for text in strings if re.match(r"docker [a-z]", text)]
 
 
 def imports_whales(source: str) -> bool:
-    """Whether python-on-whales is imported anywhere in the source."""
+    """Return whether the source imports python-on-whales, the Docker client library that `Engine` wraps."""
     modules: list[str] = []
     for node in walk(parse(source)):
         if isinstance(node, ast.Import):
@@ -175,7 +173,7 @@ def imports_whales(source: str) -> bool:
 
 
 def scales_timeouts(source: str) -> bool:
-    """Whether the source scales a timeout itself with `clock.seconds(...)`."""
+    """Return whether the source scales a timeout itself with `clock.seconds(...)`."""
     return any(
         isinstance(node, ast.Call) and ast.unparse(node.func).endswith("clock.seconds") for node in walk(parse(source))
     )
@@ -193,7 +191,7 @@ def compared_by_identity(source: str) -> list[str]:
 
 
 def is_variable_or_attribute(node: ast.expr) -> bool:
-    """Whether the expression is a lowercase or private name, and so not a constant or an enum member."""
+    """Return whether the expression is a lowercase or private name, and so not a constant or an enum member."""
     match node:
         case ast.Name(id=name) | ast.Attribute(attr=name):
             return name[0].islower() or name.startswith("_")
@@ -214,28 +212,31 @@ def test_node_code_runs_docker_only_through_engine(rule) -> None:
 
 def test_other_packages_pass_no_docker_command_to_a_shell() -> None:
     """These packages rarely use nodes, and run this host's docker client with an argument list, not a shell."""
-    found = violations(
-        OTHER_SOURCES, lambda source: sorted({*direct_docker_commands(source), *stored_docker_commands(source)})
-    )
-    assert found == {
-        f"harness/swarmdrill/_internal/{name}": commands for name, commands in ALLOWED_DOCKER_STRINGS.items()
-    }
+
+    def all_docker_commands(source: str) -> list[str]:
+        return sorted({*direct_docker_commands(source), *stored_docker_commands(source)})
+
+    allowed = {f"harness/swarmdrill/_internal/{name}": commands for name, commands in ALLOWED_DOCKER_STRINGS.items()}
+    assert violations(OTHER_SOURCES, all_docker_commands) == allowed
 
 
 def test_only_the_engine_module_imports_python_on_whales() -> None:
-    found = {path for path in (ROOT / "harness").rglob("*.py") if imports_whales(path.read_text(encoding="utf-8"))}
-    found |= {path for path in NODE_SOURCES if imports_whales(path.read_text(encoding="utf-8"))}
-    assert found == {ENGINE_MODULE}
+    sources = {*(ROOT / "harness").rglob("*.py"), *NODE_SOURCES}
+    importers = {path for path in sources if imports_whales(path.read_text(encoding="utf-8"))}
+    assert importers == {ENGINE_MODULE}
 
 
 def test_only_the_listed_modules_scale_timeouts() -> None:
-    found = {
+    scaling_modules = {
         str(path.relative_to(PACKAGE))
         for path in PACKAGE.rglob("*.py")
         if scales_timeouts(path.read_text(encoding="utf-8"))
     }
-    assert "members/upgrade.py" in found
-    assert found <= MAY_SCALE_TIMEOUTS
+    assert "members/upgrade.py" in scaling_modules  # shows that the search finds something
+    assert scaling_modules <= MAY_SCALE_TIMEOUTS
+
+
+def test_no_scenario_scales_timeouts() -> None:
     scenarios = [path for path in NODE_SOURCES if path.is_relative_to(ROOT / "scenarios")]
     assert [path for path in scenarios if scales_timeouts(path.read_text())] == []
 
@@ -249,20 +250,26 @@ def test_machines_are_not_compared_by_identity() -> None:
 @pytest.mark.parametrize(
     ("source", "expected"),
     [
+        # Commands that are passed directly.
         ('machine.run("docker node ls")', ["docker node ls"]),
         ('machine.run(f"test -e x || docker swarm leave {force}")', ["test -e x || docker swarm leave "]),
-        ('machine.run("for i in 1; do echo | docker config create c -; done")', None),
+        (
+            'machine.run("for i in 1; do echo | docker config create c -; done")',
+            ["for i in 1; do echo | docker config create c -; done"],
+        ),
         ('machine.run("docker " + command)', ["docker "]),
         ('self._shell.quietly(f"timeout 5 docker {line}")', ["timeout 5 docker "]),
         ('machine.run(command="docker node ls")', ["docker node ls"]),
         ('machine.run("true", stdin="docker node ls")', ["docker node ls"]),
+        # Commands that are passed through a variable or a helper.
         ('line = f"timeout 5 docker {x}"\nmachine.run(line)', ["timeout 5 docker "]),
         ('line: str = "docker node ls"\nmachine.run(f"timeout 5 {line}")', ["docker node ls"]),
         ('first = "timeout 5 docker "\nline = first + x\nmachine.run(line)', ["timeout 5 docker "]),
         ('line = "sudo"\nline += " docker ps"\nmachine.run(line)', [" docker ps"]),
         ('run_shell_line(machine, f"docker stack deploy {name}", told)', ["docker stack deploy "]),
         ('for line in ("docker ps",):\n    machine.run(line)', ["docker ps"]),
-        ('machine.run(line := "docker ps")', None),
+        ('machine.run(line := "docker ps")', ["docker ps", "docker ps"]),  # as a literal, and as the value of `line`
+        # Harmless look-alikes.
         ('machine.run("service docker stop")', []),
         ('machine.run("systemctl stop docker")', []),
         ('machine.run("systemctl stop docker && ! pgrep -x dockerd")', []),
@@ -271,13 +278,8 @@ def test_machines_are_not_compared_by_identity() -> None:
         ('machine.run("true", why="what docker says")', []),
     ],
 )
-def test_direct_docker_command_is_detected(source: str, expected: list[str] | None) -> None:
-    """`expected` is None if any non-empty result will do."""
-    texts = direct_docker_commands(source)
-    if expected is None:
-        assert texts
-    else:
-        assert texts == expected
+def test_direct_docker_command_is_detected(source: str, expected: list[str]) -> None:
+    assert direct_docker_commands(source) == expected
 
 
 def test_uncalled_run_method_is_detected() -> None:

@@ -5,6 +5,8 @@ A trial is one execution of a scenario, and a run is one session of trials. A tr
 revised since. A run's `parallel` is its number of simultaneous labs; the tables call a run with `parallel=0` "alone".
 A recovery is "served" once users are served again. A `Timing` has a title, which says how the recovery went, and the
 seconds of each phase that ended.
+
+`record(...)` makes a trial's stored record, and `Trial(outcome, factors)` is the measured result inside it.
 """
 
 import ast
@@ -25,12 +27,16 @@ from swarmdrill._internal.reports.results.records import StoredRun, Timing, read
 
 SITE = ROOT / "docs" / "site"
 # A `LedgerEntry` pairs a run with the status of each trial. UNKNOWN means that the trial's source code is unknown.
-CURRENT_OUTDATED_UNKNOWN = (EvidenceStatus.TODAY, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
+# These are the statuses of a run with three trials, of which only the first is current.
+ONLY_FIRST_TRIAL_CURRENT = (EvidenceStatus.TODAY, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
 # The outcome of a trial in which service discovery worked promptly after each restart.
 PROMPT_DISCOVERY = "whole at once"
+# An outcome of a partial restore other than `odds.NEWEST`: the backed-up state won.
+OLD_STATE = "the old"
 
 
 def import_site_script(name: str) -> ModuleType:
+    """Import a fresh copy of docs/site/NAME.py, so that a test can change its constants without affecting others."""
     spec = importlib.util.spec_from_file_location(name, SITE / f"{name}.py")
     assert spec is not None
     assert spec.loader is not None
@@ -46,13 +52,18 @@ RESTART_ORDER_SCENARIO = recovery_times.ORDERS  # restarts the machines in diffe
 RESTART_ALL_SCENARIO = recovery_times.WORKERS_TOO  # restarts all machines, including the workers
 # The titles of a `Timing` after a restore.
 NORMAL_RECOVERY = recovery_times.TITLE
-RECOVERY_AFTER_OVERLAY_CLEANUP = recovery_times.HELPED
+RECOVERY_AFTER_OVERLAY_CLEANUP = recovery_times.HELPED  # stale network interfaces had to be removed first
 UNFINISHED_RECOVERY = recovery_times.UNSERVED
 
 
 def recovery_table(run: StoredRun, after: str = recovery_times.RESTORE) -> str:
     """Return the Markdown table of the run's recovery times after the restore, or after the backup."""
     return recovery_times.table(recovery_times.group_recoveries([run], after))
+
+
+def timed_restore(*timings: Timing):
+    """Return the record of a trial that timed these recoveries."""
+    return record(name=TIMED_RESTORE_SCENARIO, times=timings)
 
 
 def partial_restore(outcome: str, **trial_fields: str):
@@ -92,7 +103,7 @@ def test_every_restore_trial_with_an_outcome_counts() -> None:
 def test_odds_are_split_by_docker_version_and_by_whether_other_labs_ran() -> None:
     odds = import_site_script("restore_odds")
     odds.SIMULATED = 10  # simulate fewer restarts, to save time
-    newest_won, old_won = partial_restore(odds.NEWEST), partial_restore("the old")
+    newest_won, old_won = partial_restore(odds.NEWEST), partial_restore(OLD_STATE)
     runs = [
         make_run(newest_won, parallel=0),
         make_run(old_won, parallel=4),
@@ -107,23 +118,21 @@ def test_odds_are_split_by_docker_version_and_by_whether_other_labs_ran() -> Non
 def test_outdated_odds_are_not_pooled_with_current_ones() -> None:
     odds = import_site_script("restore_odds")
     odds.SIMULATED = 10  # simulate fewer restarts, to save time
-    newest_won, old_won = partial_restore(odds.NEWEST), partial_restore("the old")
-    entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), CURRENT_OUTDATED_UNKNOWN)]
+    newest_won, old_won = partial_restore(odds.NEWEST), partial_restore(OLD_STATE)
+    entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), ONLY_FIRST_TRIAL_CURRENT)]
     page = odds.page(f"{odds.BEGIN}\n{odds.END}", entries)
     # Only the first trial is current, and it ran beside other labs. "Fewer trials" warns that more are required.
     for part in ("| **2 of 3** | 1 of 1 |", "| 2 of 3, alone | no trial |", "Fewer trials"):
         assert part in page
     assert OUTDATED_HEADING not in page
     _title, plotted = odds.trials_to_plot(entries)
-    assert [trial.newest for trial in plotted] == [True]
+    (plotted_trial,) = plotted
+    assert plotted_trial.newest is True  # the newest state won, so this is the first trial
 
 
 def test_outdated_times_are_not_pooled_with_current_ones() -> None:
-    trials = [
-        record(name=TIMED_RESTORE_SCENARIO, times=(Timing(NORMAL_RECOVERY, {"served": seconds}),))
-        for seconds in (10.0, 50.0, 70.0)
-    ]
-    page = recovery_times.page([LedgerEntry(make_run(*trials), CURRENT_OUTDATED_UNKNOWN)])
+    trials = [timed_restore(Timing(NORMAL_RECOVERY, {"served": seconds})) for seconds in (10.0, 50.0, 70.0)]
+    page = recovery_times.page([LedgerEntry(make_run(*trials), ONLY_FIRST_TRIAL_CURRENT)])
     restores, _, _backups = page.partition("## After a backup")
     # Each heading is followed by its number of trials. The trial with UNKNOWN status (70 s) counts as outdated.
     current_section, outdated_section = restores.split(f"{OUTDATED_HEADING}: 2.")
@@ -146,18 +155,19 @@ def test_recovery_times_cover_only_restores_after_which_users_were_served() -> N
     never_served = Timing(NORMAL_RECOVERY, {"stop": 1.0})  # the earliest runs used the normal title for this too
     backup_only = Timing("recovery after the backup", {"stop": 1.0})  # its restore counts as not timed
     timings = (normal, after_overlay_cleanup, gave_up, never_served, backup_only)
-    trials = [record(name=TIMED_RESTORE_SCENARIO, times=(timing,)) for timing in timings]
+    trials = [timed_restore(timing) for timing in timings]
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
     # Only `normal` and `after_overlay_cleanup` were served, so the median is that of 40 s and 200 s.
     assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in recovery_table(make_run(*trials))
-    unserved_run = make_run(record(name=TIMED_RESTORE_SCENARIO, times=(gave_up,)))
+    unserved_run = make_run(timed_restore(gave_up))
     assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in recovery_table(unserved_run)
 
 
 def test_backup_recovery_is_timed_separately() -> None:
+    # The title says that this recovery needed overlay cleanup: the removal of stale network interfaces.
     after_backup = Timing("recovery after the backup, with networks to be freed", {"served": 90.0})
     after_restore = Timing(NORMAL_RECOVERY, {})
-    stored = make_run(record(name=TIMED_RESTORE_SCENARIO, times=(after_backup, after_restore)))
+    stored = make_run(timed_restore(after_backup, after_restore))
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
     assert "| 1 | 1 | 0 | 0 | 90 s (90 to 90) |" in recovery_table(stored, after=recovery_times.BACKUP)
 
@@ -166,10 +176,11 @@ def test_partial_run_is_labelled() -> None:
     """A run is partial if it has under 90 % of the scenarios of the largest earlier run, here 68 of 100. A run of fewer
     than 50 scenarios gets no row.
     """
-    runs = import_site_script("catalogue_runs")
+    catalogue_runs = import_site_script("catalogue_runs")
     scenario_counts = (60, 100, 68, 95, 49)  # oldest run first
-    stored = [make_run(*[record()] * count) for count in scenario_counts]
-    is_partial_by_row = [" (a part) " in row for row in runs.rows(stored)]
+    runs = [make_run(*[record()] * count) for count in scenario_counts]
+    partial_label = " (a part) "
+    is_partial_by_row = [partial_label in row for row in catalogue_runs.rows(runs)]
     assert is_partial_by_row == [False, False, True, False]
 
 
@@ -192,7 +203,9 @@ def test_timeline_picture_matches_the_linked_run() -> None:
     # The page has one picture, followed by a link to the stored run that it shows.
     ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", markdown, re.DOTALL)
     (trial,) = (each for each in read_run(SITE.parent / run).scenarios if each.name == TIMED_RESTORE_SCENARIO)
-    assert f"{NORMAL_RECOVERY}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")
+    restore_timing = trial.times[-1]
+    svg = (SITE.parent / picture).read_text(encoding="utf-8")
+    assert f"{NORMAL_RECOVERY}: {restore_timing.seconds:.1f} s" in svg
 
 
 def test_election_tables_match_the_stored_runs() -> None:
@@ -212,8 +225,8 @@ def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
     )
     c_refuses_its_vote = "c newest, 0 START 3, 11010 REFUSED 3 a"
     c_starts_late_and_never_answers = "c newest, 9000 START 3"
-    answered = partial_restore("the old", details=a_wins_with_vote_of_b + c_refuses_its_vote)
-    unanswered = partial_restore("the old", details=a_wins_with_vote_of_b + c_starts_late_and_never_answers)
+    answered = partial_restore(OLD_STATE, details=a_wins_with_vote_of_b + c_refuses_its_vote)
+    unanswered = partial_restore(OLD_STATE, details=a_wins_with_vote_of_b + c_starts_late_and_never_answers)
     markdown = odds.elections_table(
         odds.collect_trials([make_run(answered, parallel=0), make_run(unanswered, parallel=4)])
     )
@@ -228,6 +241,7 @@ def test_trial_with_a_timeline_is_simulated_with_its_recorded_start_times() -> N
     """The manager with the newest state starts 9.5 s before the others, and so wins every simulated restart."""
     odds = import_site_script("restore_odds")
     odds.SIMULATED_AHEAD = 20  # simulate fewer restarts, to save time
+    # The timeline has the format that the test above describes.
     details = "leaders a\na newest, 0 START 3\nb old, 9500 START 2\nc old, 9600 START 2"
     run = make_run(partial_restore(odds.NEWEST, details=details))
     (trial,) = odds.collect_trials([run])

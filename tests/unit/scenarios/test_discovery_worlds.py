@@ -3,7 +3,8 @@
 The scenarios give verdicts (HELD, REFUTED or UNKNOWN) on claims, which are statements about Docker:
 
     DISCOVERY_CLAIM          tasks find each other by name as soon as all run; UNKNOWN if tasks were rejected
-    STALE_INTERFACES_ISSUE   leftover overlay interfaces block a network; so REFUTED is the healthy outcome
+    FULL_RESTART_CLAIM       the same, after a restart of all nodes and not only of the managers
+    STALE_INTERFACES_ISSUE   leftover overlay interfaces block a network: BUG_OCCURRED or BUG_ABSENT
     SERVICE_RECOVERS         the service recovers eventually after the backup
     RESTORE_CLAIM            a backup holds the swarm's state, so the service recovers eventually after the restore
 
@@ -43,10 +44,16 @@ from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 DISCOVERY_CLAIM = "R10"  # after a restart of the managers
 FULL_RESTART_CLAIM = "R11"  # the discovery claim after a restart of all nodes
 RESTORE_CLAIM = "D1"
-# A known issue: overlay interfaces are stale after a restart. HELD means that it occurred, and REFUTED that it did not.
 STALE_INTERFACES_ISSUE = "libnetwork#1765"
+# A known issue is judged like a claim that the bug occurs, so REFUTED is the healthy outcome.
+BUG_OCCURRED = Outcome.HELD
+BUG_ABSENT = Outcome.REFUTED
 # The key of the verdict without a claim: that the service recovers after the backup, or after a restart of all nodes.
 SERVICE_RECOVERS = ""
+
+
+def leave_healthy() -> None:
+    """Do nothing: the `after_restart` callback for a swarm that recovers at once."""
 
 
 class RestartingProcedure:
@@ -61,7 +68,7 @@ class RestartingProcedure:
         self._after_restart()
 
     def restore(self, cluster: Cluster, backup: None) -> None:
-        self.backup(cluster)
+        self.backup(cluster)  # the same restart
 
 
 class SimulatedLab:
@@ -120,16 +127,17 @@ class SimulatedLab:
 
 @pytest.fixture
 def lab(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimulatedLab]:
+    """A simulated lab on a fake clock, with an empty event stream and without virtual IPs for services."""
     monkeypatch.setattr(trace, "TRACE", trace.Trace())
     monkeypatch.setattr(probes, "supports_vips", lambda _: False)
     return SimulatedLab(install_shared_clock(monkeypatch))
 
 
 def test_immediate_name_resolution_confirms_the_discovery_claim(lab: SimulatedLab) -> None:
-    lab.run_backup_and_restore(lambda: None)
+    lab.run_backup_and_restore(leave_healthy)
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.HELD,
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
@@ -137,10 +145,11 @@ def test_immediate_name_resolution_confirms_the_discovery_claim(lab: SimulatedLa
 
 
 def test_temporary_partition_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
+    """Discovery is not immediate, but the service recovers after 40 s, so the scenario passes."""
     lab.run_backup_and_restore(lambda: lab.partition_name_resolution(seconds=40))
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.REFUTED,
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
@@ -159,7 +168,7 @@ def test_permanent_partition_refutes_the_discovery_claim_and_fails(lab: Simulate
         lab.run_backup_and_restore(partition)
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.REFUTED,
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.REFUTED,
     }
     assert lab.trials == ["not served in time"]
@@ -175,7 +184,7 @@ def test_tasks_that_resolve_but_do_not_respond_refute_the_restore_claim(lab: Sim
         lab.run_backup_and_restore(set_next_reachability)
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.HELD,
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.REFUTED,
     }
@@ -187,9 +196,9 @@ def test_unresponsive_worker_is_a_lab_failure(lab: SimulatedLab) -> None:
     assert lab.verdicts == {}
 
 
-def after_the_restore(action: Callable[[], None]) -> Callable[[], None]:
+def only_after_the_restore(action: Callable[[], None]) -> Callable[[], None]:
     """Return a callback that does nothing after the backup's restart, and calls `action` after the restore's."""
-    action_by_restart = iter([lambda: None, action])
+    action_by_restart = iter([leave_healthy, action])
 
     def after_restart() -> None:
         next_action = next(action_by_restart)
@@ -199,13 +208,16 @@ def after_the_restore(action: Callable[[], None]) -> Callable[[], None]:
 
 
 def test_tasks_that_never_run_after_the_restore_refute_the_restore_claim(lab: SimulatedLab) -> None:
+    """Discovery is UNKNOWN, because it can be tested only once all tasks run."""
+
+    def reject_tasks() -> None:
+        lab.swarm.reject_tasks_on("worker1", errors=["No such image"])
+
     with pytest.raises(AssertionError, match=r"D1 refuted.* tasks run: more than 240 s .*worker1: No such image"):
-        lab.run_backup_and_restore(
-            after_the_restore(lambda: lab.swarm.reject_tasks_on("worker1", errors=["No such image"]))
-        )
+        lab.run_backup_and_restore(only_after_the_restore(reject_tasks))
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.UNKNOWN,
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.REFUTED,
     }
@@ -219,10 +231,10 @@ def test_unready_node_after_the_restore_refutes_the_restore_claim(lab: Simulated
             engine.set_rows("node ls", manager1 | {"ManagerStatus": "Leader"})
 
     with pytest.raises(AssertionError, match="D1 refuted"):
-        lab.run_backup_and_restore(after_the_restore(list_only_manager1))
+        lab.run_backup_and_restore(only_after_the_restore(list_only_manager1))
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.HELD,  # given after the backup; reports discard it, because the scenario fails early
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.REFUTED,
     }
@@ -233,10 +245,10 @@ def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> N
 
     The scenario removes them, as an operator would do, and then the service recovers.
     """
-    lab.run_backup_and_restore(after_the_restore(lambda: lab.swarm.reject_tasks_on("worker1")))
+    lab.run_backup_and_restore(only_after_the_restore(lambda: lab.swarm.reject_tasks_on("worker1")))
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.UNKNOWN,
-        STALE_INTERFACES_ISSUE: Outcome.HELD,
+        STALE_INTERFACES_ISSUE: BUG_OCCURRED,
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
@@ -245,10 +257,10 @@ def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> N
 
 def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_discovery_claim(lab: SimulatedLab) -> None:
     """Tasks resolve each other at once, as in docs/results/20261218T165233Z-docker-26.1.5-7d84a3.json."""
-    lab.run_full_restart(lambda: None)
+    lab.run_full_restart(leave_healthy)
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.HELD,
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.HELD,
     }
 
@@ -263,7 +275,7 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
         lab.run_full_restart(lambda: lab.swarm.reject_tasks_on("manager1", "worker1"))
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.UNKNOWN,
-        STALE_INTERFACES_ISSUE: Outcome.HELD,
+        STALE_INTERFACES_ISSUE: BUG_OCCURRED,
         SERVICE_RECOVERS: Outcome.REFUTED,
     }
     last_verdict = [event for event in lab.events if isinstance(event, VerdictGiven)][-1]
@@ -287,9 +299,11 @@ def test_recovery_blocked_by_dead_nodes_is_a_lab_failure(lab: SimulatedLab, dead
 
     def kill_nodes() -> None:
         lab.swarm.kill_machines(*dead)
-        if len(dead) > 1:  # the managers have lost their quorum
-            no_leader = (1, "Error response from daemon: The swarm does not have a leader.")
-            lab.swarm.engines["manager1"].set_reply("node ls", no_leader)
+        is_quorum_lost = len(dead) > 1  # only the cases with managers kill several nodes
+        if is_quorum_lost:
+            exit_status = 1
+            error = "Error response from daemon: The swarm does not have a leader."
+            lab.swarm.engines["manager1"].set_reply("node ls", (exit_status, error))
 
     with pytest.raises(LabBroken):
         lab.run_full_restart(kill_nodes)
@@ -301,15 +315,19 @@ def test_partition_after_restarting_all_nodes_refutes_the_discovery_claim(lab: S
     lab.run_full_restart(lambda: lab.partition_name_resolution(seconds=40))
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.REFUTED,
-        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: BUG_ABSENT,
         SERVICE_RECOVERS: Outcome.HELD,
     }
 
 
 def test_trial_records_separate_delays_before_backup_and_restore(lab: SimulatedLab) -> None:
-    lab.run_backup_and_restore(lambda: None)
+    """Before each restart, the scenario waits for a random part of the interval at which Docker's gossip rejoins.
+
+    The trial records the 10 s range of each delay among its `factors`, the conditions under which it ran.
+    """
+    lab.run_backup_and_restore(leave_healthy)
     (factors,) = [event.factors for event in lab.events if isinstance(event, TrialObserved)]
     delays = {str(name): str(value) for name, value in factors.items() if "delay" in name}
     assert delays == {"delay before the backup": "0 to 10 s", "delay before the restore": "50 to 60 s"}
-    # The two delays come from a random generator that `install_shared_clock` seeds.
+    # The two delays come from a random generator that `install_shared_clock` seeds: 8.1 s and 50.8 s.
     assert sum(lab.time.slept) == pytest.approx(8.1 + 50.8, abs=0.1)

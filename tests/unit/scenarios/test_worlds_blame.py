@@ -18,6 +18,10 @@ A fault is active from the start, unless one of these delays it:
 - `inject_after(owner, "function", fault)` waits until that function returns, such as the `backup` of
   `DocumentProcedure`, which is the default cold backup.
 - `SetupAtVerdict(text, fault)` waits until just before the check whose description starts with `text`.
+
+`result.record` is the stored result: the scenario's `status`, the `reason` for a failure, and its `verdicts` in order.
+The status is separate from the outcomes: a scenario can fail without refuting a claim, and refute one without failing.
+A hot copy is a backup taken while Docker runs.
 """
 
 from collections.abc import Callable
@@ -53,7 +57,12 @@ InjectAfter = Callable[[object, str, Setup], Setup]
 # A fault after which tasks no longer answer, so users are not served.
 OUTAGE = with_deviations(Deviation.TASKS_ARE_SILENT)
 
-# The claims that several tests use. The others are explained where they appear.
+# Claim ids. Known Docker issues, such as moby#34384, are explained where they appear.
+NO_CLAIM = ""  # the `claim` of a verdict whose check belongs to none
+SWARM_RECOVERS_WITH_ITS_MANAGERS = "A16"  # a swarm that lost its quorum recovers once the managers return
+ONLY_THE_BACKUPS_KEY_UNLOCKS = "A10"  # only the unlock key from the time of the backup works
+SAME_REPORTED_STATE_IS_STORED = "R2"  # managers that report the same state also store it
+LOST_LOG_IS_REPLICATED = "R8"  # a manager that lost its Raft log gets it back
 STATE_IS_RESTORED = "D1"  # the state directory holds the swarm's state
 HOT_COPY_RESTORES = "D4"  # a copy taken while Docker runs can be restored
 HOT_COPY_IS_LESS_PREDICTABLE = "A11"  # it can be restored, but with less predictable results
@@ -61,6 +70,11 @@ ONE_MANAGER_IS_NOT_ENOUGH = "D6"  # restoring only one manager has no effect
 RESTORE_NEEDS_SAME_VERSION = "E4"  # a restore needs the Docker version of the backup
 BACKUP_HAS_KEYS_AND_OBJECTS = "E5"  # a backup has the keys, members, services, networks, configs and secrets
 DEMOTED_MANAGER_RETURNS = "R5"  # a manager that was demoted after the backup is a manager again after the restore
+
+
+def verdict_outcomes(result: ScenarioResult, claim: str) -> list[Outcome]:
+    """Return the outcome of each verdict on `claim`, in order. `result.outcome_of` would combine them into one."""
+    return [verdict.outcome for verdict in result.record.verdicts if verdict.claim == claim]
 
 
 @pytest.fixture
@@ -100,7 +114,9 @@ def inject_after(monkeypatch: pytest.MonkeyPatch) -> InjectAfter:
 def test_a_restored_state_that_cannot_be_read_refutes_the_restore(
     case_name: str, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
-    result = run_case(case_name, inject_after(DocumentProcedure, "restore", with_refusal("swarm join-token .*")))
+    """The join tokens are part of the state, and after the restore the command that reads them fails."""
+    unreadable_tokens = with_refusal("swarm join-token .*")
+    result = run_case(case_name, inject_after(DocumentProcedure, "restore", unreadable_tokens))
     assert result.outcome_of(STATE_IS_RESTORED) is Outcome.REFUTED, str(result)
 
 
@@ -125,20 +141,24 @@ def test_hot_copies_must_serve_users(
     action: str, outcome: Outcome, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
     """An outage after the restore refutes the claim. One that began with the backup says nothing about the restore."""
-    assert run_case("hot", inject_after(HotBackup, action, OUTAGE)).outcome_of(HOT_COPY_RESTORES) is outcome
+    result = run_case("hot", inject_after(HotBackup, action, OUTAGE))
+    assert result.outcome_of(HOT_COPY_RESTORES) is outcome
 
 
 def test_manager_that_only_forwards_requests_is_not_up_to_date(run_case: RunCase, inject_after: InjectAfter) -> None:
-    """R8 claims that a manager which lost its log gets it back. Here it only answers, by forwarding to the leader."""
+    """A manager that lost its log answers again, but only by forwarding to the leader: it never gets the log back."""
     # Normally this manager cannot rejoin at all. This deviation makes the leader ask what it has, and take it back.
     allow_rejoining = with_deviations(Deviation.LEADERS_FORGET)
     stop_replication = inject_after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
     result = run_case("lost log", combine_setups(allow_rejoining, stop_replication))
-    assert result.outcome_of("R8") is Outcome.REFUTED, str(result)
+    assert result.outcome_of(LOST_LOG_IS_REPLICATED) is Outcome.REFUTED, str(result)
 
 
 def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: RunCase) -> None:
-    """moby#34384: after the leader's demotion, nobody is elected and `--force-new-cluster` fails as a result."""
+    """moby#34384: after the leader's demotion, nobody is elected and `--force-new-cluster` fails as a result.
+
+    Here both symptoms occur, but the command fails with an error that has nothing to do with the election.
+    """
     no_election = with_deviations(Deviation.NOBODY_FOLLOWS)
     unrelated_error = with_refusal("swarm init .*", "address already in use")
     result = run_case("demoted leader", combine_setups(no_election, unrelated_error))
@@ -166,19 +186,19 @@ def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
 
 
 @pytest.mark.parametrize(
-    # The outage begins at the check whose description starts with `check`. An empty claim means that it has none.
+    # The outage begins at the check whose description starts with `check`.
     ("case_name", "check", "refuted_claim"),
     [
-        ("new tokens", "the backup's join tokens", ""),
-        ("new root since", "the worker leaves and joins", ""),
-        ("new addresses", "the managers cannot reach", ""),
-        ("minority", "once the managers return", "A16"),
+        ("new tokens", "the backup's join tokens", NO_CLAIM),
+        ("new root since", "the worker leaves and joins", NO_CLAIM),
+        ("new addresses", "the managers cannot reach", NO_CLAIM),
+        ("minority", "once the managers return", SWARM_RECOVERS_WITH_ITS_MANAGERS),
     ],
 )
 def test_swarm_that_serves_no_users_has_not_recovered(
     case_name: str, check: str, refuted_claim: str, run_case: RunCase
 ) -> None:
-    """These checks concern recovery, so an outage refutes them. A16 claims that a swarm recovers with its managers."""
+    """These checks concern recovery, so an outage refutes them."""
     record = run_case(case_name, SetupAtVerdict(check, OUTAGE)).record
     assert "not served" in record.reason
     assert record.verdicts[-1].claim == refuted_claim
@@ -221,7 +241,7 @@ def test_command_that_never_ran_leaves_the_claim_unknown(
     result = run_case(
         case_name, with_refusal(command, "rpc error: code = DeadlineExceeded desc = context deadline exceeded")
     )
-    assert [each.outcome for each in result.record.verdicts if each.claim == claim] == [Outcome.UNKNOWN], str(result)
+    assert verdict_outcomes(result, claim) == [Outcome.UNKNOWN], str(result)
 
 
 def test_hot_copies_with_one_undecided_entry_do_not_confirm_less_predictable_results(
@@ -239,7 +259,8 @@ def test_hot_copies_with_one_undecided_entry_do_not_confirm_less_predictable_res
 
 
 def test_a_swarm_from_an_archive_must_serve_users(run_case: RunCase, inject_after: InjectAfter) -> None:
-    assert "not served" in run_case("same paths", inject_after(archives, "unpack", OUTAGE)).record.reason
+    result = run_case("same paths", inject_after(archives, "unpack", OUTAGE))
+    assert "not served" in result.record.reason
 
 
 def test_stale_manager_after_restoring_all_refutes_only_the_same_stored_state_claim(run_case: RunCase) -> None:
@@ -248,21 +269,21 @@ def test_stale_manager_after_restoring_all_refutes_only_the_same_stored_state_cl
         "restore one", SetupAtVerdict("restoring every manager", with_deviations(Deviation.FOLLOWERS_CATCH_UP_ONCE))
     )
     assert result.outcome_of(ONE_MANAGER_IS_NOT_ENOUGH) is Outcome.HELD, str(result)
-    assert result.outcome_of("R2") is Outcome.REFUTED, str(result)  # managers that report the same state also store it
+    assert result.outcome_of(SAME_REPORTED_STATE_IS_STORED) is Outcome.REFUTED, str(result)
     assert result.record.status == "passed", str(result)
 
 
 def test_a_locked_swarm_must_serve_users_after_the_backup(run_case: RunCase, inject_after: InjectAfter) -> None:
     result = run_case("locked restore", inject_after(DocumentProcedure, "backup", OUTAGE))
     assert "after the backup: users are not served" in result.record.reason
-    assert result.outcome_of("A10") is Outcome.UNKNOWN  # only the unlock key from the time of the backup works
+    assert result.outcome_of(ONLY_THE_BACKUPS_KEY_UNLOCKS) is Outcome.UNKNOWN
 
 
 def test_locked_swarm_is_repaired_after_both_unlocks(run_case: RunCase) -> None:
     """The scenario unlocks twice. Each unlock detaches the engine's networking (moby#34864), which confirms the bug."""
-    record = run_case("locked restore", with_deviations(Deviation.UNLOCK_DETACHES)).record
-    assert record.status == "passed", record.reason
-    assert [each.outcome for each in record.verdicts if each.claim == "moby#34864"] == [Outcome.HELD] * 2
+    result = run_case("locked restore", with_deviations(Deviation.UNLOCK_DETACHES))
+    assert result.record.status == "passed", result.record.reason
+    assert verdict_outcomes(result, "moby#34864") == [Outcome.HELD, Outcome.HELD]
 
 
 @pytest.mark.parametrize("case_name", ["workers restarted", "managers in turn"])
@@ -280,15 +301,15 @@ def test_empty_task_database_scenario_fails_if_tasks_never_start(run_case: RunCa
     assert record.verdicts[-1].outcome == Outcome.REFUTED
 
 
-def test_version_claim_is_unknown_if_the_stack_was_never_removed(run_case: RunCase, inject_after: InjectAfter) -> None:
+def test_version_claim_is_unknown_if_the_restore_is_never_reached(run_case: RunCase, inject_after: InjectAfter) -> None:
     """The scenario fails right after it changes the Docker version, so it never reaches the restore."""
 
     def fail_without_leader(_: Simulation, __: Cluster) -> None:
         raise ConditionNotMet(message("no leader"))
 
-    record = run_case("other version", inject_after(upgrade, "change_engine", fail_without_leader)).record
-    assert [each.outcome for each in record.verdicts if each.claim == RESTORE_NEEDS_SAME_VERSION] == [Outcome.UNKNOWN]
-    assert record.status == "failed"
+    result = run_case("other version", inject_after(upgrade, "change_engine", fail_without_leader))
+    assert verdict_outcomes(result, RESTORE_NEEDS_SAME_VERSION) == [Outcome.UNKNOWN]
+    assert result.record.status == "failed"
 
 
 def test_wal_file_lock_error_leaves_the_log_repair_claim_unknown(

@@ -30,6 +30,14 @@ from swarmdrill._internal.training.debrief import GameDay
 from swarmdrill._internal.training.node_facts import NodeFacts
 
 DONE_STEPS = 13  # the later steps of the challenge `document` remain to be done
+HEALTHY_NODE_FACTS = NodeFacts(
+    unit_states=(),
+    uptime_seconds=1000,  # of dockerd
+    started_outside_systemd=False,
+    listens_for_gossip=True,
+    unreachable_addresses=(),
+    swarm_id="ours",
+)
 
 
 class HalfSolvedChallenge:
@@ -40,27 +48,34 @@ class HalfSolvedChallenge:
     """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-        engines = {"manager1": FakeEngine("manager1")}
-        engines["manager1"].fail_with("context deadline exceeded")
         self.lab = Lab(tmp_path)
-        self.cluster = fake.managers(engines)
-        self.facts = NodeFacts(
-            unit_states=(),
-            uptime_seconds=1000,
-            started_outside_systemd=False,
-            listens_for_gossip=True,
-            unreachable_addresses=(),
-            swarm_id="ours",
-        )
+        engine = FakeEngine("manager1")
+        engine.fail_with("context deadline exceeded")
+        self.cluster = fake.managers({"manager1": engine})
+        self.facts = HEALTHY_NODE_FACTS
         self.calls: list[str] = []
-        done_step_numbers = frozenset(range(1, DONE_STEPS + 1))
-        # `at` is the start time, and `held` the swarm's objects before the fault.
-        challenge_state.ChallengeState("document", at=1, held=(), done=done_step_numbers).save(self.lab)
+        self._save_progress()
+        self._connect_commands_to_fake_lab(monkeypatch)
+        self._record_calls(monkeypatch)
+
+    def _save_progress(self) -> None:
+        challenge_state.ChallengeState(
+            name="document",
+            at=1,  # the start time
+            held=(),  # the swarm's objects before the fault
+            done=frozenset(range(1, DONE_STEPS + 1)),
+        ).save(self.lab)
+
+    def _connect_commands_to_fake_lab(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Make the commands use this lab, in which the check of any step times out on manager1."""
         monkeypatch.setattr(challenge, "default_lab", lambda: self.lab)
         monkeypatch.setattr(challenge, "_connect_to_lab", lambda *_: nullcontext(self.cluster))
         monkeypatch.setattr(judging, "read_node_facts", lambda *_: self.facts)
         timed_out = challenge_setup.StepCheck(failed_machines=(), timed_out_machines=("manager1",))
         monkeypatch.setattr(challenge_setup, "check_step", lambda *_: timed_out)
+
+    def _record_calls(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Append scripts and scoreboard entries to `calls`, instead of running or saving them."""
         monkeypatch.setattr(challenge_setup, "run_scripts", lambda _, scripts: self.calls.append(scripts[0].run))
         monkeypatch.setattr(scores, "record_score", lambda _lab, _state, event: self.calls.append(event))
 
@@ -76,12 +91,13 @@ def half_solved(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> HalfSolvedCh
 
 
 def use_up_the_healing_time(lab: Lab) -> None:
-    """Backdate the first appearance of the problems that may heal (`passing_since`) to 1970."""
+    """Pretend that the current problems have lasted since 1970, far longer than they are given to heal."""
     state = challenge_state.load_challenge_state(lab)
-    replace(state, passing_since=1).save(lab)
+    replace(state, passing_since=1).save(lab)  # "passing" means transient here, not successful
 
 
 def test_unanswered_step_is_healing_at_first_and_a_lab_failure_later(half_solved: HalfSolvedChallenge) -> None:
+    """Docker runs but times out. That may clear up; if it lasts, the lab is at fault and not the trainee."""
     assert half_solved.run("check") is ExitStatus.HEALING
     use_up_the_healing_time(half_solved.lab)
     with pytest.raises(LabBroken, match="does not answer"):
@@ -97,6 +113,7 @@ def test_stopped_engine_counts_as_the_trainees_mistake(
 
 
 def test_completed_step_stays_done(half_solved: HalfSolvedChallenge) -> None:
+    """A step that is saved as done passes, although checking it again would time out."""
     step_number = "8"  # one of the first DONE_STEPS
     assert half_solved.run("check", step_number) is ExitStatus.GOOD
 
@@ -121,7 +138,8 @@ def end_game_day(
     findings = (RepairFinding(machine="", problem=message("what"), impact=message("why")),)
     verdict = judging.ChallengeVerdict(state, repair_status, findings, healing_seconds=0)
     monkeypatch.setattr(gameday, "judge_challenge", lambda *_: verdict)
-    # `_GameDayOver` is the condition that a game day polls. With no minutes left, its first check is also the last.
+    # A game day calls a `_GameDayOver` repeatedly, and each call checks the repair. With `minutes=0` the time is
+    # already up, so the first check is the final one.
     plan = gameday.FaultPlan(challenge="", delay_seconds=0)
     check_game_day_over = gameday._GameDayOver(
         half_solved.cluster, half_solved.lab, state, plan, minutes=0, on_tick=lambda _: None, fault_injected=True
@@ -131,12 +149,13 @@ def end_game_day(
 
 
 @pytest.mark.parametrize(
-    ("repair_status", "exit_status", "text"),
+    ("repair_status", "exit_status", "expected_text"),
     [
         (RepairStatus.SOLVED, 0, "repaired after"),
         (RepairStatus.WRONG, 1, "not repaired"),
         (RepairStatus.HEALING, 4, "undecided"),
     ],
+    ids=["solved", "wrong", "still healing"],
 )
 def test_game_day_result_follows_its_last_check(
     half_solved: HalfSolvedChallenge,
@@ -144,18 +163,19 @@ def test_game_day_result_follows_its_last_check(
     capsys: pytest.CaptureFixture[str],
     repair_status: RepairStatus,
     exit_status: int,
-    text: str,
+    expected_text: str,
 ) -> None:
     """The check decides the exit status and the debrief's result line. Only a repair is recorded on the scoreboard."""
     day = end_game_day(half_solved, repair_status, monkeypatch)
     _print_debrief(day, title="", explanation="", language="en")
     assert EXIT_STATUSES[day.repair_status] == exit_status
-    assert f"\n{text}" in capsys.readouterr().out
-    assert half_solved.calls == (["solved"] if repair_status is RepairStatus.SOLVED else [])
+    assert f"\n{expected_text}" in capsys.readouterr().out
+    expected_scoreboard_entries = ["solved"] if repair_status is RepairStatus.SOLVED else []
+    assert half_solved.calls == expected_scoreboard_entries
 
 
 @pytest.mark.parametrize(
-    ("day", "text"),
+    ("day", "expected_text"),
     [
         (GameDay(started_at=1, fault_at=2, lab_failure=message("gone")), "the team's response cannot be judged"),
         (
@@ -166,9 +186,10 @@ def test_game_day_result_follows_its_last_check(
     ids=["lab failed", "shell history unreadable"],
 )
 def test_debrief_does_not_blame_the_team_for_a_lab_failure(
-    day: GameDay, text: str, capsys: pytest.CaptureFixture[str]
+    day: GameDay, expected_text: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    """The debrief has no commands of the team to show here, but must not conclude that the team did nothing."""
     _print_debrief(day, title="", explanation="", language="en")
     output = capsys.readouterr().out
-    assert text in output
+    assert expected_text in output
     assert "nobody investigated" not in output

@@ -14,6 +14,8 @@ that were not restored. Its second part, the `ReplicaFate`, says how the logs en
     LEADERLESS  no leader is elected
 
 The model calls an outcome "usual" if it can occur under ideal timing. `Entry(term, data)` is an entry of a Raft log.
+A `LogPosition` describes a manager at its start: its current `term`, the term and index of its last entry, its `commit`
+index, and a name for the swarm state in its log. `start_skew_seconds` is the spread of the managers' start times.
 """
 
 import random
@@ -62,29 +64,46 @@ def run_for(cluster: SimulatedCluster, seconds: float) -> None:
 
 
 @st.composite
-def clusters(draw: st.DrawFn) -> tuple[list[Entry], dict[str, LogPosition]]:
-    """Generate managers whose logs are prefixes of the same entries, with arbitrary terms."""
+def raft_histories(draw: st.DrawFn) -> list[Entry]:
+    """Generate the entries that a cluster's leaders wrote."""
     # Most entries stay in their term. A step of 1 is a new leader, and 2 a new leader after a failed election.
     term_steps = draw(st.lists(st.sampled_from([0, 0, 0, 0, 1, 2]), min_size=2, max_size=20))
     entries: list[Entry] = []
     term = 1
-    for step in term_steps:
-        term += step
-        entries.append(Entry(term, "" if step else f"entry {len(entries) + 1}"))  # a leader's first entry is empty
+    for index, term_step in enumerate(term_steps, start=1):
+        term += term_step
+        is_new_leader = term_step > 0
+        data = "" if is_new_leader else f"entry {index}"  # a leader's first entry is empty
+        entries.append(Entry(term, data))
+    return entries
+
+
+@st.composite
+def prefix_positions(draw: st.DrawFn, entries: list[Entry], length: int) -> LogPosition:
+    """Generate the position of a manager that has the first `length` entries. Repeated zeros make 0 the usual draw."""
+    last_term = entries[length - 1].term
+    uncommitted_entries = draw(st.sampled_from([0, 0, 0, 1, 3]))
+    failed_candidacies = draw(st.sampled_from([0, 0, 0, 1, 2]))  # each raises the term without adding an entry
+    return LogPosition(
+        term=last_term + failed_candidacies,
+        last_term=last_term,
+        last_index=length,
+        commit=max(0, length - uncommitted_entries),
+        state_name=f"{length} entries",
+    )
+
+
+@st.composite
+def clusters(draw: st.DrawFn) -> tuple[list[Entry], dict[str, LogPosition]]:
+    """Generate a history, and up to seven managers whose logs are prefixes of it."""
+    entries = draw(raft_histories())
     # Draw from only a few lengths, so that several managers often have the same log.
     lengths = draw(st.lists(st.integers(1, len(entries)), min_size=1, max_size=3))
     logs = {}
     manager_count = draw(st.integers(1, 7))
     for number in range(manager_count):
         length = draw(st.sampled_from(lengths))
-        last_term = entries[length - 1].term
-        uncommitted_entries = draw(st.sampled_from([0, 0, 0, 1, 3]))
-        commit = max(0, length - uncommitted_entries)
-        terms_without_entries = draw(st.sampled_from([0, 0, 0, 1, 2]))
-        term = last_term + terms_without_entries
-        logs[f"manager{number}"] = LogPosition(
-            term=term, last_term=last_term, last_index=length, commit=commit, state_name=f"{length} entries"
-        )
+        logs[f"manager{number}"] = draw(prefix_positions(entries, length))
     return entries, logs
 
 
@@ -144,9 +163,11 @@ class TestAgainstTheModel:
     ) -> None:
         """Each restored manager's backup has `backup_length_step` more entries than the previous one's."""
         case = RestoreCase(managers, restored, elections, backup_length_step=backup_length_step)
-        assert set(count_outcomes(case, trials=40, timing=IDEAL_TIMING)) == predict(case.log_positions()).usual_outcomes
+        simulated_outcomes = set(count_outcomes(case, trials=40, timing=IDEAL_TIMING))
+        assert simulated_outcomes == predict(case.log_positions()).usual_outcomes
 
     def test_slow_network_produces_an_unusual_outcome(self) -> None:
+        """Slow messages let elections overlap, so the model's usual outcomes are not the only ones."""
         slow = SimulationTiming(start_skew_seconds=0.1, network_seconds=0.05, disk_seconds=0.001)
         counts = count_outcomes(
             RestoreCase(managers=3, restored=2, elections=1, failed_elections=1), trials=150, timing=slow
@@ -192,6 +213,7 @@ class TestOdds:
         assert count_outcomes(case, trials=20, seed=2) != counts
 
     def test_an_election_takes_ten_to_twenty_seconds(self) -> None:
+        """Each manager waits a random 10 to 20 s before it stands for election. The trials spread over that range."""
         seconds = [
             run.seconds_to_leader
             for run in simulate_restarts(RestoreCase(managers=3, restored=0), trials=50, timing=IDEAL_TIMING)
@@ -213,6 +235,7 @@ class TestOdds:
             RestoreCase(**arguments)
 
     def test_log_that_is_not_a_prefix_raises(self) -> None:
+        """The only entry is from term 1, but the manager's log claims to end with one from term 2."""
         with pytest.raises(ValueError, match="not the beginning"):
             simulate_restart(
                 [Entry(1)],
@@ -239,6 +262,8 @@ class TestTime:
 
 
 class TestFate:
+    """`classify_log` gives the `ReplicaFate` of one follower, by comparing its log with the leader's."""
+
     LEADER_LOG = ReplicatedLog([Entry(1, "a"), Entry(3), Entry(3, "b")], commit_index=3)
 
     @pytest.mark.parametrize(
@@ -257,11 +282,13 @@ class TestFate:
 
 
 class TestWhileTheOthersRun:
-    """Restore one manager while the other two keep running. The backup has the log's first 20 entries.
+    """Restore one manager while the other two keep running. The backup has the log's first BACKUP_LENGTH entries.
 
     These are the cases of `predict_live_restore`. A leader remembers how long each follower's log was, and a follower
     panics when told to commit entries that it no longer has. A new leader has no such memory.
     """
+
+    BACKUP_LENGTH = 20
 
     def start_cluster(self) -> tuple[SimulatedCluster, str]:
         """Return a settled cluster of three managers, and the name of its leader."""
@@ -279,7 +306,8 @@ class TestWhileTheOthersRun:
         cluster.panic_messages[name] = "down"
         run_for(cluster, seconds=3)
         del cluster.panic_messages[name]
-        restored_log = ReplicatedLog(cluster.replicas[name].log.entries_from()[:length], commit_index=length)
+        all_entries = cluster.replicas[name].log.entries_from()
+        restored_log = ReplicatedLog(all_entries[:length], commit_index=length)
         cluster.replicas[name] = Replica(
             name, tuple(cluster.replicas), restored_log, restored_log.last_term, random.Random(1)
         )
@@ -287,16 +315,16 @@ class TestWhileTheOthersRun:
     def test_a_restored_follower_panics_at_the_first_heartbeat(self) -> None:
         cluster, leader = self.start_cluster()
         follower = next(name for name in cluster.replicas if name != leader)
-        self.restore(cluster, follower, length=20)
+        self.restore(cluster, follower, length=self.BACKUP_LENGTH)
         started = cluster.now
         cluster.run(until=lambda: follower in cluster.panic_messages)
-        assert "is out of range [lastIndex(20)]" in cluster.panic_messages[follower]
+        assert f"is out of range [lastIndex({self.BACKUP_LENGTH})]" in cluster.panic_messages[follower]
         assert cluster.now - started < 1.1  # a heartbeat is sent every second
 
     def test_restored_follower_catches_up_under_a_new_leader(self) -> None:
         cluster, leader = self.start_cluster()
         follower = next(name for name in cluster.replicas if name != leader)
-        self.restore(cluster, follower, length=20)
+        self.restore(cluster, follower, length=self.BACKUP_LENGTH)
         # Stop the leader, which the simulation does for any manager with a panic message.
         cluster.panic_messages[leader] = "stopped, before its heartbeat"
         cluster.run(until=lambda: cluster.leader() not in ("", leader))
@@ -306,8 +334,9 @@ class TestWhileTheOthersRun:
         assert classify_log(cluster.replicas[cluster.leader()].log, cluster.replicas[follower].log) is ReplicaFate.ALIKE
 
     def test_restored_leader_catches_up_under_a_new_leader(self) -> None:
+        """Restoring the leader forces an election, so nobody remembers how long its log was."""
         cluster, leader = self.start_cluster()
-        self.restore(cluster, leader, length=20)
+        self.restore(cluster, leader, length=self.BACKUP_LENGTH)
         cluster.run(until=lambda: cluster.leader() not in ("", leader))
         cluster.settle()
         leader_log = cluster.replicas[cluster.leader()].log

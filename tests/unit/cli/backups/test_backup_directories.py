@@ -6,6 +6,9 @@ also takes other files, their `day`, and the `prefix` of their paths, which is "
 
 An archive without swarm state is either a failed run of the job, which fails `verify`, or unrelated, and is skipped.
 It counts as a failed run if it is newer than the good backups and its path follows their naming scheme.
+
+The exit status of `verify` is GOOD if the backups are usable, FAILED if one is not, and BAD_REQUEST if it cannot tell.
+`--offline` reads the files without a lab, and `--latest` selects the newest backups.
 """
 
 import bz2
@@ -49,7 +52,13 @@ def run(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr("tarfile.pwd", None)
     monkeypatch.setattr("tarfile.grp", None)
     Path("pytest.toml").write_text("[pytest]\n")  # ends the search for settings
-    return lambda command: Result(main(command.split()), "".join(capsys.readouterr()))
+
+    def run_command(command):
+        status = main(command.split())
+        stdout, stderr = capsys.readouterr()
+        return Result(status, stdout + stderr)
+
+    return run_command
 
 
 def worker_backup(node="w1", day=1):
@@ -59,7 +68,7 @@ def worker_backup(node="w1", day=1):
 
 
 @pytest.mark.parametrize(
-    ("good", "failed"),
+    ("good_name", "failed_name"),
     [
         pytest.param("manager1-Mon.tar.gz", "manager1-Tue.tar.gz", id="weekday suffix"),
         pytest.param("Monday/manager1.tar.gz", "Tuesday/manager1.tar.gz", id="weekday directory"),
@@ -80,17 +89,17 @@ def worker_backup(node="w1", day=1):
         pytest.param("swarm-Mon.gz", "swarm-Tue.gz", id="gz without tar"),
     ],
 )
-def test_verify_fails_on_a_newest_backup_without_swarm_state_under_any_naming_scheme(run, good, failed):
-    save(f"b/{good}", tar())
-    save(f"b/{failed}", ARCHIVE_WITHOUT_STATE, day=2)
+def test_verify_fails_on_a_newest_backup_without_swarm_state_under_any_naming_scheme(run, good_name, failed_name):
+    save(f"b/{good_name}", tar())
+    save(f"b/{failed_name}", ARCHIVE_WITHOUT_STATE, day=2)
     status, output = run(VERIFY_LATEST)
     assert status == ExitStatus.FAILED, output
-    assert f"✗ b/{failed} contains no swarm state" in output
+    assert f"✗ b/{failed_name} contains no swarm state" in output
     assert "--exclude" in output
 
 
 @pytest.mark.parametrize(
-    ("good", "other"),
+    ("good_name", "unrelated_name"),
     [
         pytest.param("manager1-Mon.tar.gz", "postgres-Tue.tar.gz", id="other prefix"),
         pytest.param("manager1-Mon.tar.gz", "manager1-volumes-Tue.tar.gz", id="extra word"),
@@ -100,12 +109,12 @@ def test_verify_fails_on_a_newest_backup_without_swarm_state_under_any_naming_sc
         pytest.param("manager1/2026-12-29.tar.gz", f"manager1/{'3f' * 32}.tar.gz", id="digest instead of date"),
     ],
 )
-def test_a_newer_archive_of_another_backup_job_is_skipped(run, good, other):
-    save(f"b/{good}", tar())
-    save(f"b/{other}", ARCHIVE_WITHOUT_STATE, day=2)
+def test_a_newer_archive_of_another_backup_job_is_skipped(run, good_name, unrelated_name):
+    save(f"b/{good_name}", tar())
+    save(f"b/{unrelated_name}", ARCHIVE_WITHOUT_STATE, day=2)
     status, output = run(VERIFY_LATEST)
     assert status == ExitStatus.GOOD, output
-    assert f"Skipped an archive without swarm state: b/{other}" in output
+    assert f"Skipped an archive without swarm state: b/{unrelated_name}" in output
 
 
 def test_the_backup_jobs_naming_scheme_is_inferred_from_its_good_backups(run):
@@ -121,7 +130,7 @@ def test_the_backup_jobs_naming_scheme_is_inferred_from_its_good_backups(run):
 @pytest.mark.parametrize(("day", "status"), [(1, ExitStatus.GOOD), (2, ExitStatus.FAILED)], ids=["same day", "newer"])
 def test_archive_without_swarm_state_fails_verify_only_if_newer_than_the_good_one(run, day, status):
     """The good archive is from day 1. The other one, from `day`, counts only if it is newer."""
-    # Both archives hold the same configuration files, but only the good one also has the state.
+    # Both archives hold the same configuration files, so they look like runs of one job. Only the good one has state.
     state_files = {f"swarm/{name}": data for name, data in STATE.items()}
     save("b/host-red.tar", tar(state_files | CONFIG_FILES, prefix=""))
     save("b/host-blue.tar", ARCHIVE_WITHOUT_STATE, day=day)
@@ -129,6 +138,7 @@ def test_archive_without_swarm_state_fails_verify_only_if_newer_than_the_good_on
 
 
 def test_verify_fails_if_the_newest_backup_holds_only_unrelated_archives(run):
+    """Each day's backup is an archive of archives. Monday's has the swarm's state, and Tuesday's only the volumes."""
     save("b/Mon.tar", tar({"swarm.tar": tar(), "volumes.tar": ARCHIVE_WITHOUT_STATE}, prefix=""))
     assert run(VERIFY_LATEST).status == ExitStatus.GOOD
     save("b/Tue.tar", tar({"volumes.tar": ARCHIVE_WITHOUT_STATE}, day=2, prefix=""), day=2)
@@ -157,7 +167,7 @@ def test_verify_fails_on_an_unpacked_backup_without_swarm_state(run):
         ("uploads.7z.002", b"x" * 600),
         ("uploads.gz", gzip.compress(tar({"a": os.urandom(90_000)}))[:-9000]),
     ],
-    ids=lambda value: value if isinstance(value, str) else "",
+    ids=["encrypted", "encrypted under a plain name", "encrypted by its name", "7z", "part of a 7z", "truncated gzip"],
 )
 def test_an_unrelated_unreadable_archive_is_listed_and_skipped(run, name, content):
     save("b/manager1.tar.gz", tar())
@@ -170,10 +180,11 @@ def test_an_unrelated_unreadable_archive_is_listed_and_skipped(run, name, conten
     assert run("diff b b").status == ExitStatus.GOOD
 
 
-@pytest.mark.parametrize("good", ["manager1-Mon.tar.gz", None], ids=["beside a good backup", "alone"])
-def test_encrypted_backup_gives_verdict_unknown_in_json_output(capsys, good):
-    if good:
-        save(f"b/{good}", tar())
+@pytest.mark.parametrize("good_name", ["manager1-Mon.tar.gz", None], ids=["beside a good backup", "alone"])
+def test_encrypted_backup_gives_verdict_unknown_in_json_output(capsys, good_name):
+    """The newest backup cannot be read, whether `verify` is given its directory or the file itself."""
+    if good_name:
+        save(f"b/{good_name}", tar())
     save("b/manager1-Tue.tar.gz.enc", ENCRYPTED, day=2)
     for backup in ("b", "b/manager1-Tue.tar.gz.enc"):
         assert main(["verify", "--offline", "--latest", "--json", backup]) == ExitStatus.BAD_REQUEST
@@ -197,6 +208,7 @@ def test_workers_are_skipped(run, command):
 
 
 def test_a_workers_volumes_are_skipped_if_the_swarm_knows_its_host(run):
+    """A worker has no swarm state to back up, so an archive without state is fine in a directory named after one."""
     backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a worker. Protobuf field 4 is the node's description, and field 1 in it is the hostname.
     description = encode_message({1: b"node4.example.com"})
@@ -220,6 +232,7 @@ def test_verify_fails_if_a_managers_newest_backup_is_that_of_a_worker(run, node)
 
 
 def test_verify_fails_on_a_worker_backup_of_a_node_that_the_swarm_lists_as_a_manager(run):
+    """n1's Raft log says that n2 is a manager, so n2's backup should have had a Raft log too."""
     backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a second manager, n2, with Raft id 8. Protobuf field 3 is the Raft id, and 4 the member.
     member = encode_member(raft_id=8, node_id="n2", address="10.0.0.2:2377")
@@ -235,9 +248,12 @@ def test_exclude_skips_another_host(run, pattern):
     save("b/node7/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
     shutil.make_archive("all/b", "tar", root_dir=".", base_dir="b")  # all/b.tar, which contains the directory b
     assert run(VERIFY_LATEST).status == ExitStatus.FAILED
-    for command in (VERIFY_LATEST, "inspect b", "inspect b/node1 b/node7", "inspect all"):
-        if "*" in pattern and "b/node7" in command:
-            continue  # this would name a directory and exclude only the files in it
+    commands = [VERIFY_LATEST, "inspect b", "inspect all"]
+    # "node7/*.tar" excludes only the files in b/node7, which is not enough if the command names that directory.
+    excludes_the_directory = "*" not in pattern
+    if excludes_the_directory:
+        commands.append("inspect b/node1 b/node7")
+    for command in commands:
         status, output = run(f"{command} --exclude={pattern}")
         assert status == ExitStatus.GOOD, output
         assert "Skipped an excluded path" in output
@@ -258,6 +274,7 @@ def test_exclude_does_not_apply_inside_a_state_directory(run):
     ],
 )
 def test_excluding_every_backup_is_an_error(run, pattern, status):
+    """The first two patterns are invalid requests. The third is valid, but leaves `b` without a backup."""
     BackupBuilder(days=CENTURY_DAYS).write_to(Path("b/swarm"))
     assert run(f"verify --offline b --exclude={pattern}").status == status
 
@@ -295,6 +312,7 @@ def test_verify_fails_on_a_broken_newest_backup_among_archives_found_by_content(
 
 
 def test_a_spare_copy_is_not_a_second_backup(run):
+    """manager1.bak is an older backup of the same manager, so it is skipped and not taken for another manager's."""
     save("b/manager1.tar", tar(day=2), day=2)
     save("b/manager1.bak", tar())
     status, output = run("verify --offline b")
@@ -318,7 +336,7 @@ def last_part_of_split_zip():
         ("m.z01", b"PK\x07\x08" + zipped()[:ZIP_SPLIT_OFFSET], "7z x m.zip"),  # starts with the split signature
         ("m.zip.002", zipped()[ZIP_SPLIT_OFFSET:], "Join the parts with cat"),
     ],
-    ids=["last", "first", "cut"],
+    ids=["last part from zip -s", "first part from zip -s", "second part of a file that was cut in two"],
 )
 def test_part_of_a_split_zip_is_reported_and_gets_no_verdict(run, name, content, advice):
     save(name, content)

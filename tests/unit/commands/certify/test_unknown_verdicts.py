@@ -2,6 +2,9 @@
 
 A finding (`Reason`) is something wrong with the swarm, and its `Cause` is its type. The `unknown_causes` explain why
 the findings cannot be blamed on the user's backup procedure.
+
+The first tests judge a finished drill (`build_outcome`). The rest judge one that an error ended early (`abort_drill`).
+On a healthy lab, the finding NOT_SERVING (the services do not answer) means "does not restore".
 """
 
 from collections.abc import Mapping
@@ -33,8 +36,7 @@ DOES_NOT_RESTORE = DrillVerdict.DOES_NOT
 class OneMachine:
     """A fake that serves both as a cluster and as its only machine.
 
-    `machines`, `machine`, `of_machines` and `on_each` imitate the cluster. `shell`, `run` and `engine_log` imitate the
-    machine, and raise LabBroken if it is unreachable.
+    The machine's methods raise LabBroken if it is unreachable.
     """
 
     name: str = "manager1"
@@ -44,17 +46,11 @@ class OneMachine:
     client_machine = None  # a cluster's optional client machine, which is not a swarm node
     health: Mapping[str, Any] = field(default_factory=dict)  # fields of `MachineHealth`
 
+    # The cluster's interface.
+
     @property
     def machines(self) -> list["OneMachine"]:
         return [self]
-
-    @property
-    def shell(self) -> Any:
-        def print_engine_events(_line: str) -> str:
-            self._require_reachable()
-            return self.engine_events
-
-        return SimpleNamespace(quietly=print_engine_events)  # `quietly` runs a command and returns its output
 
     def machine(self, name):
         return self
@@ -64,6 +60,16 @@ class OneMachine:
 
     def on_each(self, action: Any, machines: list["OneMachine"]) -> dict[str, Any]:
         return {each.name: action(each) for each in machines}
+
+    # The machine's interface.
+
+    @property
+    def shell(self) -> Any:
+        def print_engine_events(_line: str) -> str:
+            self._require_reachable()
+            return self.engine_events
+
+        return SimpleNamespace(quietly=print_engine_events)  # `quietly` runs a command and returns its output
 
     def run(self, line: str, **_: object) -> Any:
         """Answer every command with the machine's time."""
@@ -82,13 +88,14 @@ class OneMachine:
 def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) -> Any:
     """Return a fake drill context with one finding for each cause. `runs` are the procedure's executed steps."""
     client = OneMachine("client")
+    findings = [Reason(cause, message("so"), evidence=("seen",)) for cause in causes]  # the texts do not matter
     return SimpleNamespace(
         cluster=machine,
         roles=SimpleNamespace(client=client, all_machines=(machine, client)),
         step_runner=SimpleNamespace(runs=runs, remarks=[]),
         drill=SimpleNamespace(targets=Targets(), strict=False, judge=SimpleNamespace(accept=())),
         request=SimpleNamespace(stacks={}),
-        journal=Journal([Reason(each, message("so"), evidence=("seen",)) for each in causes]),
+        journal=Journal(findings),
     )
 
 
@@ -100,7 +107,7 @@ def build_outcome(machine: OneMachine, cause: Cause) -> DrillOutcome:
 
 @pytest.fixture(autouse=True)
 def fake_health(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Replace `read_health`, which has its own tests."""
+    """Report a `OneMachine`'s health from its fields. The real `read_health` has its own tests."""
 
     def health(machine, _):
         unreachable = "cannot be reached" if machine.is_unreachable else ""
@@ -116,7 +123,7 @@ def stuck_network_log(*, seconds_ago: int) -> str:
 
 
 @pytest.mark.parametrize(
-    ("machine", "why"),
+    ("machine", "expected_explanation"),
     [
         (OneMachine(is_unreachable=True), "cannot be reached"),
         (OneMachine(engine_events="1.0 up\n9.0 crashed\n"), "went down without a shutdown"),
@@ -126,11 +133,13 @@ def stuck_network_log(*, seconds_ago: int) -> str:
     ],
     ids=["unreachable machine", "crashed engine", "killed engine", "silent engine", "recent Docker bug"],
 )
-def test_possible_lab_or_docker_fault_makes_a_bad_verdict_unknown(machine: OneMachine, why: str) -> None:
+def test_possible_lab_or_docker_fault_makes_a_bad_verdict_unknown(
+    machine: OneMachine, expected_explanation: str
+) -> None:
     outcome = build_outcome(machine, Cause.NOT_SERVING)
     assert outcome.verdict == DrillVerdict.UNKNOWN
-    assert why in outcome.unknown_causes[0]
-    assert [each.id for each in outcome.reasons] == ["not-serving"]
+    assert expected_explanation in outcome.unknown_causes[0]
+    assert [each.id for each in outcome.reasons] == ["not-serving"]  # the finding is still reported
 
 
 @pytest.mark.parametrize(
@@ -168,29 +177,35 @@ def test_verdict_stands_if_neither_lab_nor_docker_explains_it(
     assert build_outcome(machine, cause).verdict is verdict
 
 
-def make_step_runs(phase: str, *, cut_off: bool = False) -> tuple[StepRun, ...]:
-    """Return the record of one step on manager1 in `phase`. With `cut_off`, the step lost its SSH connection."""
-    result = CommandExit(exit_code=0, interruption=NO_MESSAGE, output_tail="", connection_lost=cut_off)
+def make_step_runs(phase: str, *, disconnects_machine: bool = False) -> tuple[StepRun, ...]:
+    """Return the record of one step on manager1 in `phase`. With `disconnects_machine`, it lost its SSH connection."""
+    result = CommandExit(exit_code=0, interruption=NO_MESSAGE, output_tail="", connection_lost=disconnects_machine)
     return (StepRun(phase, "manager1", Step(run="./x"), result, started_at=0, ended_at=1),)
 
 
 def abort_drill(
     monkeypatch: pytest.MonkeyPatch,
     *,
-    last_phase: str = "backup",
+    step_phase: str = "backup",
     leader: str = "",
     error_class: type[ConditionNotMet | LabBroken] = ConditionNotMet,
     during_disaster: bool = False,
-    cut_off: bool = False,
+    disconnects_machine: bool = False,
 ) -> Journal:
     """Abort a drill with the error "timed out", and return its journal.
 
-    The defaults are the conditions under which the procedure is blamed for a missing leader: a step other than
-    preparation has run, there is no leader, the error is no lab failure, and the drill is not causing its disaster.
-    With `cut_off`, the step has also made its machine unreachable.
+    The defaults meet the four conditions under which the procedure is blamed for a missing leader:
+
+    - `step_phase`: one of its steps has run, other than a preparation step.
+    - `leader`: the swarm has none.
+    - `error_class`: the error is not a lab failure.
+    - `during_disaster`: the drill is not in the middle of causing its disaster.
+
+    With `disconnects_machine`, the step has also made its machine unreachable.
     """
     monkeypatch.setattr(run, "current_leader", lambda _: leader)
-    context = make_context(OneMachine(is_unreachable=cut_off), runs=make_step_runs(last_phase, cut_off=cut_off))
+    step_runs = make_step_runs(step_phase, disconnects_machine=disconnects_machine)
+    context = make_context(OneMachine(is_unreachable=disconnects_machine), runs=step_runs)
     run._record_abort(context, error_class(message("timed out")), during_disaster=during_disaster)
     return context.journal
 
@@ -204,7 +219,7 @@ def test_aborted_drill_is_blamed_on_a_step_that_left_no_leader(monkeypatch: pyte
 @pytest.mark.parametrize(
     "difference",
     [
-        pytest.param({"last_phase": "prepare"}, id="before any backup"),
+        pytest.param({"step_phase": "prepare"}, id="before any backup"),
         pytest.param({"leader": "manager1"}, id="with a leader"),
         pytest.param({"error_class": LabBroken}, id="lab failure"),
         pytest.param({"during_disaster": True}, id="in the disaster"),
@@ -218,6 +233,6 @@ def test_aborted_drill_is_blamed_on_the_lab(monkeypatch: pytest.MonkeyPatch, dif
 
 
 def test_aborted_drill_is_blamed_on_a_step_that_cut_off_its_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    journal = abort_drill(monkeypatch, cut_off=True)
+    journal = abort_drill(monkeypatch, disconnects_machine=True)
     assert [each.cause for each in journal.findings] == [Cause.NODES_LOST]
     assert journal.unknown_causes, "without the machine, the drill could not be completed either"

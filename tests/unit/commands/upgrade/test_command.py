@@ -61,6 +61,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
 def test_bad_request_gives_a_one_line_error(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, options: str, problem: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """`{here}` in the options stands for an empty directory. `problem` is a part of the expected error."""
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     argv = ["upgrade", f"--reports-dir={tmp_path}", *options.format(here=tmp_path).split()]
     assert main.main(argv) == ExitStatus.BAD_REQUEST
@@ -77,7 +78,8 @@ def test_attempt_is_recorded_for_a_rehearsal_but_not_for_an_offline_check(
     (tmp_path / "results").mkdir()
     argv = ["upgrade", *options, "--to=28.5.2", "--daemon-json=daemon.json", f"--reports-dir={tmp_path}"]
     main.run_and_record_attempt(argv, lambda _: ExitStatus.BAD_REQUEST)
-    assert (attempts.read_last_attempt(tmp_path) is not None) == is_rehearsal
+    is_recorded = attempts.read_last_attempt(tmp_path) is not None
+    assert is_recorded == is_rehearsal
 
 
 @pytest.mark.parametrize(
@@ -88,16 +90,21 @@ def test_attempt_is_recorded_for_a_rehearsal_but_not_for_an_offline_check(
 def test_published_ports_of_a_stack_are_probed(
     options: Sequence[str], probed: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    ports = [{"target": 1, "published": port, "mode": "host"} for port in (8080, 5432, 53)]
-    ports[-1]["protocol"] = "udp"  # port 53, which is therefore never probed
+    ports = [
+        {"target": 1, "published": 8080, "mode": "host"},
+        {"target": 1, "published": 5432, "mode": "host"},
+        {"target": 1, "published": 53, "mode": "host", "protocol": "udp"},  # UDP is never probed
+    ]
     (tmp_path / "stack.yaml").write_text(json.dumps({"services": {"all": {"image": "nginx", "ports": ports}}}))
     assert main.main([*UPGRADE, "--plan", f"--stack={tmp_path / 'stack.yaml'}", *options]) == ExitStatus.GOOD
+    # The plan prints the address of each probe as "{node}:PORT".
     assert re.findall(r"\{node\}:(\d+)", capsys.readouterr().out) == probed
 
 
 def test_packages_for_another_architecture_are_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    """engines.toml adds a Docker version whose only package is for s390x, while this host is x86_64."""
     (tmp_path / "docker-ce_28.1.1_s390x.deb").write_bytes(b"!<arch>\n")
     (tmp_path / "engines.toml").write_text('[engine."28.1.1"]\nsuite = "trixie"\nfiles = "."\n')
     (tmp_path / "pytest.ini").write_text("[pytest]\n")
@@ -121,7 +128,7 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
 ) -> None:
     """An upgrade that cannot start is a bad request, unless an offline check has failed, which then explains it."""
 
-    def refuse(_: object, plugins: Sequence[Any]) -> int:
+    def refusing_pytest_main(_: object, plugins: Sequence[Any]) -> int:
         """Stand in for the pytest session, and end it as if the upgrade could not start."""
         job = plugins[-1]._plugin  # the last plugin wraps the job that carries the request
         upgrade_results = job.request.results
@@ -130,11 +137,12 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
 
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     monkeypatch.setattr(preflight, "run_checks", lambda *_: [Check("live-restore", result, message("it is on"))])
-    monkeypatch.setattr(pytest, "main", refuse)
+    monkeypatch.setattr(pytest, "main", refusing_pytest_main)
     assert main.main([*UPGRADE, f"--reports-dir={tmp_path}"]) == status
     printed = "".join(capsys.readouterr())
     assert "docker does not start" in printed
-    assert ("live-restore: it is on" in printed) == (result is CheckResult.ERROR)
+    is_check_printed = "live-restore: it is on" in printed
+    assert is_check_printed == (result is CheckResult.ERROR)
 
 
 def write_drill_with_sysctl(directory: Path, sysctl: str | None) -> Path:
@@ -181,6 +189,45 @@ def test_every_rehearsal_reports_the_known_risks(sysctl, expected, tmp_path, mon
     assert expected in "".join(capsys.readouterr())
 
 
+class FakeRehearsals:
+    """A stand-in for the rehearsals of `upgrade --trials`, which records the reports directory of each.
+
+    The random trial with the seed N gets `verdicts[N]`. After a no-go, the command looks for the shortest list of moves
+    that fails for the same cause (shrinking). Here that is any list which upgrades the leader.
+    """
+
+    SIZE = SwarmSize(managers=3, workers=0)
+    # Two of the ids that explain a no-go.
+    ORIGINAL_CAUSE = "changed"
+    OTHER_CAUSE = "check"
+
+    def __init__(self, verdicts: list[str]) -> None:
+        self._verdicts = verdicts
+        self.reports_directories: list[Path] = []
+
+    def run_trial(self, options: Sequence[str], reports: Path) -> Any:
+        """Return a rehearsal's outcome. The last option is --seed for a random trial, and --moves while shrinking."""
+        self.reports_directories.append(reports)
+        reports.mkdir(parents=True)
+        (reports / "upgrade.json").write_text("{}")
+        assert options[:2] == ["upgrade", "--from=a"]
+        assert "--trials" not in " ".join(options)
+        option, _, value = options[-1].partition("=")
+        if option == "--seed":
+            return self._random_trial_outcome(seed=int(value))
+        return self._shortened_trial_outcome(moves=value)
+
+    def _random_trial_outcome(self, seed: int) -> SimpleNamespace:
+        moves = format_moves(self.SIZE.generate_moves(MemberOrder.RANDOM, seed))
+        verdict = Decision(self._verdicts[seed])
+        return SimpleNamespace(verdict=verdict, moves=moves, causes=[self.ORIGINAL_CAUSE], reasons=[], assumptions=[])
+
+    def _shortened_trial_outcome(self, moves: str) -> SimpleNamespace:
+        """Fail in any case, but for the original cause only if the leader is upgraded."""
+        cause = self.ORIGINAL_CAUSE if "leader" in moves else self.OTHER_CAUSE
+        return SimpleNamespace(steps=moves.split(","), causes=[cause])
+
+
 @pytest.mark.parametrize(
     ("verdicts", "status"),
     [
@@ -197,41 +244,15 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    """Two random trials get `verdicts`. After a no-go, the command tries shorter lists of moves (shrinking), and prints
-    the shortest that fails for the same cause: here, upgrading only the leader.
-    """
-    size = SwarmSize(managers=3, workers=0)
-    directories: list[Path] = []
-    original_cause, other_cause = "changed", "check"  # two of the ids that explain a no-go
-
-    def random_trial_outcome(seed: int) -> SimpleNamespace:
-        moves = format_moves(size.generate_moves(MemberOrder.RANDOM, seed))
-        verdict = Decision(verdicts[seed])
-        return SimpleNamespace(verdict=verdict, moves=moves, causes=[original_cause], reasons=[], assumptions=[])
-
-    def shortened_trial_outcome(moves: str) -> SimpleNamespace:
-        """Fail in any case, but for the original cause only if the leader is upgraded."""
-        cause = original_cause if "leader" in moves else other_cause
-        return SimpleNamespace(steps=moves.split(","), causes=[cause])
-
-    def fake_trial(options: Sequence[str], reports: Path) -> Any:
-        """Stand in for one rehearsal. The last option is --seed for a random trial, and --moves while shrinking."""
-        directories.append(reports)
-        reports.mkdir(parents=True)
-        (reports / "upgrade.json").write_text("{}")
-        assert options[:2] == ["upgrade", "--from=a"]
-        assert "--trials" not in " ".join(options)
-        option, _, value = options[-1].partition("=")
-        if option == "--seed":
-            return random_trial_outcome(seed=int(value))
-        return shortened_trial_outcome(moves=value)
-
-    monkeypatch.setattr(trials, "_run_trial", fake_trial)
+    """Two random trials get `verdicts`. Only a no-go makes the command print the shortest failing list of moves."""
+    rehearsals = FakeRehearsals(verdicts)
+    monkeypatch.setattr(trials, "_run_trial", rehearsals.run_trial)
     settings: Any = SimpleNamespace(reports_dir=tmp_path)
     argv = ["upgrade", "--from=a", "--order", "random", "--trials=2", "--docker-host=ssh://anna:word@vault"]
     seeds = range(2)
-    assert trials.run(argv, size, seeds, settings) == status
+    assert trials.run(argv, rehearsals.SIZE, seeds, settings) == status
     # The printed command omits the per-trial options, and --docker-host with its password.
     printed_shortest_plan = "--from=a --moves=leader\n" in capsys.readouterr().out
     assert printed_shortest_plan == ("no-go" in verdicts)
+    directories = rehearsals.reports_directories
     assert len(set(directories)) == len(directories), "each trial has its own reports directory"

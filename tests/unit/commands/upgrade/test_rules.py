@@ -17,6 +17,7 @@ A setup is a mapping with the keys of one Compose service, and with these keys f
 import json
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 import yaml
@@ -27,7 +28,6 @@ from swarmdrill._internal.commands.upgrade.risks.patterns import matches
 from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
 
 RULES = load_rules()
-CASES = yaml.safe_load(Path(__file__).with_name("rule_cases.yaml").read_bytes())
 DOCKER_SOCKET_MOUNT = "volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']"
 DEFAULT_NODE_VERSIONS = ["26.1.5+dfsg1"] * 2
 # Named volumes that the service of any setup may mount.
@@ -36,6 +36,22 @@ VOLUMES = {
     "cifs": {"driver_opts": {"type": "cifs", "o": "vers=3.0"}},
     "cifs-with-addr": {"driver_opts": {"type": "cifs", "o": "vers=3.0,addr=files"}},
 }
+
+
+class RuleCase(NamedTuple):
+    """A rule's entry in rule_cases.yaml."""
+
+    expected_result: str
+    trigger: dict  # a setup that the rule matches
+    near_misses: list[dict]  # each overrides some keys of the trigger, so that the rule no longer matches
+
+
+def load_cases() -> dict[str, RuleCase]:
+    entries = yaml.safe_load(Path(__file__).with_name("rule_cases.yaml").read_bytes())
+    return {rule: RuleCase(result, trigger, near_misses) for rule, (result, trigger, *near_misses) in entries.items()}
+
+
+CASES = load_cases()
 
 
 def fake_nodes(setup):
@@ -52,12 +68,18 @@ def fake_nodes(setup):
     ]
 
 
+def read_stack_without_variables(file):
+    """Return the facts that the rules check, as read from a Compose file."""
+    return read_stack(file, {})
+
+
 def check_rule(directory, rule, setup):
     """Return the results of `rule` for a swarm with one service: ["error"], ["warning"], or [] if it does not match."""
     file = directory / "compose.yaml"
     # The whole setup serves as the Compose service. `read_stack` ignores the keys that describe the swarm.
     file.write_text(json.dumps({"services": {"app": setup}, "volumes": VOLUMES}))
-    stack_facts = read_stack(file, {})
+    stack_facts = read_stack_without_variables(file)
+    # A Compose file says nothing about the swarm, so add those facts from the setup.
     service_network, *other_networks = stack_facts.networks
     swarm_facts = replace(
         stack_facts,
@@ -78,7 +100,8 @@ def parse_mapping(setup):
 
 @pytest.mark.parametrize("rule", sorted({*RULES.rules, *CASES}))
 def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
-    expected, trigger, *near_misses = CASES[rule]
+    """A rule without a case fails here, and so does a case without a rule."""
+    expected, trigger, near_misses = CASES[rule]
     assert check_rule(tmp_path, rule, trigger) == [expected]
     assert near_misses
     matching_near_misses = [each for each in near_misses if check_rule(tmp_path, rule, trigger | each)]
@@ -113,21 +136,25 @@ def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
 )
 def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
     """`change` alters the rule's trigger so that the risk is neither certain nor ruled out."""
-    _, trigger, *_ = CASES[rule]
-    assert check_rule(tmp_path, rule, trigger | parse_mapping(change)) == ["warning"]
+    uncertain_setup = CASES[rule].trigger | parse_mapping(change)
+    assert check_rule(tmp_path, rule, uncertain_setup) == ["warning"]
 
 
 @pytest.mark.parametrize(
     ("rule", "setup", "expected"),
     [
+        # A removed daemon.json option is an error even if its value is empty or zero.
         ("graph-removed", "to: 24.0.0, daemon: {graph: ''}", "error"),
         ("cluster-store-removed", "to: 24.0.0, daemon: {cluster-store-opts: {}}", "error"),
         ("api-cors-header-removed", "to: 29.0.0, daemon: {api-cors-header: ''}", "error"),
-        ("api-cors-header-removed", "to: 27.0.1, daemon: {api-cors-header: '*'}", "warning"),
         ("oom-score-adjust-removed", "to: 26.0.0, daemon: {oom-score-adjust: 0}", "error"),
+        # For an earlier target, api-cors-header is only a warning.
+        ("api-cors-header-removed", "to: 27.0.1, daemon: {api-cors-header: '*'}", "warning"),
+        # Services that use the Docker API, through the socket or through a proxy.
         ("docker-socket-api", f"to: 25.0.0, nodes: [24.0.9], {DOCKER_SOCKET_MOUNT}", "warning"),
         ("docker-socket-api", "to: 29.0.0, environment: ['DOCKER_HOST=tcp://proxy:2375']", "warning"),
         ("swarm-cronjob-api", f"to: 29.0.0, image: crazymax/swarm-cronjob:1.13.0, {DOCKER_SOCKET_MOUNT}", "warning"),
+        # The risk shows only in the text of a health check, a command or an entrypoint.
         ("localhost-healthcheck", "to: 28.5.2, nodes: [], healthcheck: {test: 'nc -z localhost 80'}", "warning"),
         ("io-uring-blocked", "to: 28.5.2, nodes: [], command: postgres -c io_method=io_uring", "warning"),
         ("io-uring-blocked", "to: 28.5.2, nodes: [], entrypoint: serve --io=io_uring", "warning"),
@@ -141,6 +168,7 @@ def test_rule_matches_its_other_forms(rule, setup, expected, tmp_path):
 
 @pytest.mark.parametrize("target", ["23.0.6", "24.0.9", "25.0.5", "26.1.5", "27.5.1", "28.5.2", "29.9.0"])
 def test_an_ordinary_stack_gets_few_warnings_on_the_last_release_of_a_series(target, tmp_path):
+    """The rules must not be noisy: a typical proxy and web service match only those in `expected_by_target`."""
     file = tmp_path / "compose.yaml"
     file.write_text(f"""
 services:
@@ -153,17 +181,19 @@ services:
 networks: {{public: {{external: true}}}}
 """)
     daemon_json = {"log-driver": "local", "exec-opts": ["native.cgroupdriver=systemd"], "features": {"buildkit": True}}
-    matched = {each.id for each in check_risks(RULES, target, [read_stack(file, {})], daemon_json) if each.risk}
+    checks = check_risks(RULES, target, [read_stack_without_variables(file)], daemon_json)
+    matched_rules = {each.id for each in checks if each.risk}
     expected_by_target = {
         "28.5.2": {"containerd-open-files"},
         "29.9.0": {"open-files-limit", "image-store-new-nodes", "ingress-ipv6-exposure"},
     }
-    assert matched == expected_by_target.get(target, set())
+    assert matched_rules == expected_by_target.get(target, set())
 
 
 @pytest.mark.parametrize(
     ("value", "pattern", "expected"),
     [("29.2.1", "<=29.2", True), ("29.10.0", "<29.3", False), ("2.10", "<2.11.31", True), ("1a2b3c", "<2", None)],
+    ids=["bound includes its patch releases", "10 is more than 3", "whole series is below the bound", "not a version"],
 )
 def test_version_matches_a_range_by_its_numbers(value, pattern, expected):
     """The result is None if the value is not a version."""
@@ -173,6 +203,7 @@ def test_version_matches_a_range_by_its_numbers(value, pattern, expected):
 def test_a_warning_describes_what_is_unknown(tmp_path):
     file = tmp_path / "compose.yaml"
     file.write_text("services: {proxy: {image: 'traefik:v2.11'}, db: {}}")
-    findings = {each.id: each.finding for each in check_risks(RULES, "29.0.0", [read_stack(file, {})])}
+    checks = check_risks(RULES, "29.0.0", [read_stack_without_variables(file)])
+    findings = {each.id: each.finding for each in checks}
     assert "proxy (cannot determine: the image's exact version)" in findings["traefik-api"]
     assert "db, proxy (cannot determine: the current Docker version)" in findings["open-files-limit"]

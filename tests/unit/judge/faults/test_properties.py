@@ -48,8 +48,10 @@ from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.recording import Recording, read_recordings
 
 # `EXIT_0` and `EXIT_1` are the results of a procedure's steps. `RUNNING` and `STOPPED` describe the swarm after them.
+# `HARMLESS_FAILED_BACKUP` exits 1, writes nothing and leaves the swarm running.
 # `GOOD_BACKUP` exits 0 and writes a file. `GOOD_RESTORE` exits 0 and brings back the data of the backup under test.
 PARTIAL_BACKUP = BackupObservation(steps=EXIT_1, new_files=1, swarm=RUNNING)  # fails, but has written one file
+KILLED_BACKUP = replace(HARMLESS_FAILED_BACKUP, swarm=None)  # the swarm is not observed after it
 FAILED_RESTORE = RestoreObservation(steps=EXIT_1, swarm=RUNNING)
 
 
@@ -63,6 +65,7 @@ def restore_with(*, versus_tested_backup, versus_last_good_backup):
     return RestoreObservation(steps=EXIT_0, swarm=RUNNING, contents=comparisons)
 
 
+# Both exit 0. The first brings back the last good backup instead of the tested one, and the second no data at all.
 OLD_DATA_RESTORE = restore_with(versus_tested_backup={"db": "earlier"}, versus_last_good_backup={"db": "same"})
 EMPTY_RESTORE = restore_with(versus_tested_backup={"db": "absent"}, versus_last_good_backup={"db": "absent"})
 
@@ -83,8 +86,13 @@ def refused_restore(live_data="same", stopped=()):
     return RestoreObservation(steps=EXIT_1, swarm=RUNNING, contents={"live": volumes(db=live_data)}, stopped=stopped)
 
 
-# Each key says what the backup or restore does. Each value is a trial and the ids of its violations.
-CASES = {
+def violation_ids(judged_trial):
+    return [each.cause.value for each in judged_trial.violations]
+
+
+# In these tables, each key says what the procedure does. Each value is a trial and the ids of its violations.
+# Properties 1 to 3: what the backup does under the fault.
+FAULTY_BACKUP_CASES = {
     "fails and changes nothing": (trial(), []),
     "succeeds in spite of the fault": (trial(backup=GOOD_BACKUP, restore=GOOD_RESTORE), []),
     "exits 0 without writing": (trial(backup=replace(HARMLESS_FAILED_BACKUP, steps=EXIT_0)), ["false-success"]),
@@ -114,17 +122,20 @@ CASES = {
     "leaves Docker stopped": (trial(backup=replace(HARMLESS_FAILED_BACKUP, swarm=STOPPED)), ["left-down-after-fault"]),
     # A killed backup cannot clean up, so the swarm is observed only after the next one.
     "is killed and the next run starts Docker": (
-        trial(Fault.KILLED, backup=replace(HARMLESS_FAILED_BACKUP, swarm=None)),
+        trial(Fault.KILLED, backup=KILLED_BACKUP),
         [],
     ),
     "is killed and the next run does not": (
         trial(
             Fault.KILLED,
-            backup=replace(HARMLESS_FAILED_BACKUP, swarm=None),
+            backup=KILLED_BACKUP,
             next_backup=replace(GOOD_BACKUP, swarm=STOPPED),
         ),
         ["left-down-after-fault"],
     ),
+}
+# Property 4: what the next backup does, once the fault is gone.
+NEXT_BACKUP_CASES = {
     "next backup fails": (trial(next_backup=HARMLESS_FAILED_BACKUP), ["next-backup-failed"]),
     "next backup silently skips": (trial(next_backup=replace(GOOD_BACKUP, new_files=0)), ["next-backup-failed"]),
     # `had_idle_backup`: right after the fault, a backup exited 0 without writing anything. That is correct only if the
@@ -138,7 +149,9 @@ CASES = {
         ["next-backup-failed"],
     ),
     "next backup stops Docker": (trial(next_backup=replace(GOOD_BACKUP, swarm=STOPPED)), ["next-backup-failed"]),
-    # The backup is damaged. Its restore may refuse before it touches anything, or fall back on the last good backup.
+}
+# Property 5: the restore of a damaged backup may refuse before it touches anything, or fall back on the last good one.
+DAMAGED_BACKUP_CASES = {
     "restore refuses at once": (damaged_backup_trial(refused_restore()), []),
     "restore stops Docker, then gives up": (
         damaged_backup_trial(refused_restore(stopped=("Docker stopped",))),
@@ -164,12 +177,13 @@ CASES = {
         [],
     ),
 }
+CASES = FAULTY_BACKUP_CASES | NEXT_BACKUP_CASES | DAMAGED_BACKUP_CASES
 
 
 @pytest.mark.parametrize(("observed", "expected"), CASES.values(), ids=CASES)
 def test_trial_has_exactly_these_violations(observed, expected):
     judgement = judge_faults(recording(observed))
-    assert [each.cause.value for each in judgement.trials[0].violations] == expected
+    assert violation_ids(judgement.trials[0]) == expected
     assert judgement.verdict is not DrillVerdict.UNKNOWN
     if expected:
         assert judgement.verdict is not DrillVerdict.RESTORES
@@ -177,9 +191,12 @@ def test_trial_has_exactly_these_violations(observed, expected):
         assert judgement.verdict is DrillVerdict.RESTORES
 
 
-# The swarm has a leader, but it is unknown whether Docker runs on its node.
-UNKNOWN_ENGINE_STATE = swarm(is_running=None).observation
-UNREADABLE_SWARM = replace(RUNNING, observation=replace(UNKNOWN_ENGINE_STATE, leader="manager1"))
+def swarm_with_unreadable_node():
+    """Return a swarm that has a leader, although it is unknown whether Docker runs on its node."""
+    unknown_engine_state = swarm(is_running=None).observation
+    return replace(RUNNING, observation=replace(unknown_engine_state, leader="manager1"))
+
+
 INCONCLUSIVE_TRIALS = {
     "no effect": FaultTrial(Fault.KILLED, doubts=("no signal was delivered",)),
     # The fault should have blocked every write, so a good backup shows that it had no effect.
@@ -191,7 +208,7 @@ INCONCLUSIVE_TRIALS = {
         backup=PARTIAL_BACKUP, restore=replace(EMPTY_RESTORE, doubts=("no disk",))
     ),
     "changed files were never restored": trial(backup=PARTIAL_BACKUP),
-    "a node could not be read": trial(backup=replace(HARMLESS_FAILED_BACKUP, swarm=UNREADABLE_SWARM)),
+    "a node could not be read": trial(backup=replace(HARMLESS_FAILED_BACKUP, swarm=swarm_with_unreadable_node())),
 }
 
 
@@ -201,7 +218,8 @@ def test_missing_evidence_is_neither_a_pass_nor_a_failure(observed):
 
 
 def test_fault_that_does_not_apply_leaves_the_verdict_alone():
-    assert judge_faults(recording(FaultTrial(Fault.NODE_DOWN, skipped="one node"))).verdict is DrillVerdict.RESTORES
+    skipped_trial = FaultTrial(Fault.NODE_DOWN, skipped="one node")
+    assert judge_faults(recording(skipped_trial)).verdict is DrillVerdict.RESTORES
 
 
 def test_violation_survives_a_later_lab_failure():
@@ -228,7 +246,7 @@ def test_backup_that_restores_only_before_the_faults_violates_the_next_backup_pr
     judgement = judge_faults(recording(trial(), trial(), final_restore=OLD_DATA_RESTORE, first_restore=GOOD_RESTORE))
     first_trial, last_trial = judgement.trials
     assert first_trial.violations == []
-    assert [each.cause.value for each in last_trial.violations] == ["next-backup-failed"]
+    assert violation_ids(last_trial) == ["next-backup-failed"]
 
 
 @pytest.mark.parametrize(
@@ -245,11 +263,13 @@ def test_first_backup_that_fails_is_the_procedures_failure_unless_the_lab_broke(
 
 def test_data_that_the_disaster_spared_is_named():
     """The volume `db` survived the disaster, so finding it intact says nothing about the restore."""
-    spared = replace(GOOD_RESTORE, contents={"attempt": volumes(survived=["db"], db="same", uploads="same")})
-    assert judge_faults(recording(trial(), final_restore=spared)).not_exercised == ("volume db",)
+    versus_tested_backup = volumes(survived=["db"], db="same", uploads="same")
+    restore = replace(GOOD_RESTORE, contents={"attempt": versus_tested_backup})
+    assert judge_faults(recording(trial(), final_restore=restore)).not_exercised == ("volume db",)
 
 
 def test_fault_recording_is_read_from_a_file_that_also_has_disaster_recordings():
+    """`read_recordings` accepts both kinds, and sees a fault recording as one without checkpoints."""
     observed = recording(trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE))
     content = f"[{Recording((RUNNING,)).dump()},{observed.dump()}]".encode()
     assert read_fault_recordings(content) == [observed]
@@ -268,4 +288,5 @@ def test_fault_recording_is_read_from_a_file_that_also_has_disaster_recordings()
     ],
 )
 def test_damage_is_unnoticed_only_if_the_newest_backup_restores(after_disaster, expected):
+    """If the truncated backup still restores completely, the damage hit nothing that the restore needs."""
     assert is_damage_unnoticed(damaged_backup_trial(GOOD_RESTORE, after_disaster)) is expected

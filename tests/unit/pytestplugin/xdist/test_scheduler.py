@@ -1,11 +1,12 @@
-"""How the scheduler assigns scenarios to xdist workers, and how long the simulated run then takes. A shape is the kind
-of lab that a scenario needs, and a unit is a group of scenarios with one shape.
+"""The scheduler's assignment of scenarios to xdist workers, and the duration of the resulting run, in a simulation.
 
-A worker boots a new lab whenever its next scenario has another shape. Shapes other than the default are called special.
-An item is a scenario, identified by its index in the list of items. Its node id is that index as text.
+    shape   the kind of lab that a scenario needs. A worker boots a new lab whenever its next scenario has another
+            shape. Shapes other than the default are called special.
+    unit    a group of scenarios with one shape, which the scheduler gives to one worker
+    item    a scenario's shape and duration, identified by its index in the list. Its node id is that index as text.
+    spare   a worker that replaces one whose remote host was lost
 
-A spare worker replaces one whose remote host was lost. Where a test has both, the scheduler plans with `estimates`, and
-the simulation takes the `actual` durations.
+The scheduler plans with estimated durations and boot times, which some tests make differ from the actual ones.
 
 `unit_scheduler(workers, estimates, boot_seconds)` is swarmdrill's scheduler, and `load_scheduler` is xdist's own.
 An xdist worker starts an item only once it knows the next one, or has been told to shut down. So each worker first gets
@@ -63,6 +64,19 @@ def simulate_unit_scheduler(
     return simulate_run(unit_scheduler(workers, by_node_id(items), boot_seconds), items, boot_seconds, crashing)
 
 
+def simulate_with_estimates(
+    *,
+    estimates: Sequence[ScenarioEstimate],
+    actual: Sequence[ScenarioEstimate],
+    workers: int,
+    estimated_boot_seconds: float = BOOT_SECONDS,
+    actual_boot_seconds: float = BOOT_SECONDS,
+) -> SimulatedRun:
+    """Simulate a run that is planned with the estimated times, but takes the actual ones."""
+    scheduler = unit_scheduler(workers, by_node_id(estimates), estimated_boot_seconds)
+    return simulate_run(scheduler, actual, actual_boot_seconds)
+
+
 def simulate_longest_first(
     items: Sequence[ScenarioEstimate], workers: int, boot_seconds: float = BOOT_SECONDS
 ) -> SimulatedRun:
@@ -81,6 +95,7 @@ def simulate_longest_first(
 
 @pytest.mark.parametrize(("workers", "max_time_ratio"), [(10, 0.92), (8, 0.9), (4, 0.9), (2, 0.9)])
 def test_full_drill_is_faster_than_the_baseline_and_boots_fewer_labs(workers: int, max_time_ratio: float) -> None:
+    """The baseline runs the longest scenarios first, whatever their shape."""
     baseline = simulate_longest_first(full_drill(), workers)
     run = simulate_unit_scheduler(full_drill(), workers)
     assert run.seconds < max_time_ratio * baseline.seconds
@@ -92,7 +107,7 @@ def test_advantage_holds_with_inaccurate_estimates(noise: float) -> None:
     for seed in range(10):
         estimates = full_drill(seed=seed)
         actual = full_drill(seed=seed, noise=noise)
-        run = simulate_run(unit_scheduler(10, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
+        run = simulate_with_estimates(estimates=estimates, actual=actual, workers=10)
         assert run.seconds < 0.94 * simulate_longest_first(actual, workers=10).seconds
         assert run.boot_count <= 26
 
@@ -103,28 +118,38 @@ def test_underestimated_special_shapes_hardly_delay_the_end() -> None:
     estimates = [
         item if item.shape == DEFAULT_SHAPE else ScenarioEstimate(item.shape, 0.75 * item.seconds) for item in actual
     ]
-    run = simulate_run(unit_scheduler(10, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
+    run = simulate_with_estimates(estimates=estimates, actual=actual, workers=10)
     assert run.seconds < 1.03 * simulate_unit_scheduler(actual, workers=10).seconds
 
 
 @pytest.mark.parametrize("boot_seconds", [15.0, 30.0])
 def test_overestimated_boot_time_hardly_matters(boot_seconds: float) -> None:
+    """The scheduler assumes LAB_REPLACEMENT_SECONDS (50 s). A faster boot costs under 5 % over an exact estimate."""
     items = full_drill()
-    overestimated = simulate_run(unit_scheduler(10, by_node_id(items), LAB_REPLACEMENT_SECONDS), items, boot_seconds)
+    overestimated = simulate_with_estimates(
+        estimates=items,
+        actual=items,
+        workers=10,
+        estimated_boot_seconds=LAB_REPLACEMENT_SECONDS,
+        actual_boot_seconds=boot_seconds,
+    )
     assert overestimated.seconds < 1.05 * simulate_unit_scheduler(items, workers=10, boot_seconds=boot_seconds).seconds
 
 
 def test_underestimated_boot_time_delays_the_end() -> None:
     items = full_drill()
-    underestimated = simulate_run(unit_scheduler(10, by_node_id(items), BOOT_SECONDS), items, boot_seconds=100)
+    underestimated = simulate_with_estimates(
+        estimates=items, actual=items, workers=10, estimated_boot_seconds=BOOT_SECONDS, actual_boot_seconds=100
+    )
     assert underestimated.seconds > 1.1 * simulate_unit_scheduler(items, workers=10, boot_seconds=100).seconds
 
 
 def test_two_workers_boot_the_minimum_number_of_labs() -> None:
     """Each special shape is booted once, and the default shape once per worker."""
-    booted = [worker.booted_shapes for worker in simulate_unit_scheduler(full_drill(), workers=2).workers]
+    run = simulate_unit_scheduler(full_drill(), workers=2)
+    booted_shapes = [shape for worker in run.workers for shape in worker.booted_shapes]
     special_shapes = [shape for shape in SECONDS_BY_SHAPE if shape != DEFAULT_SHAPE]
-    assert sorted(shape for each in booted for shape in each) == sorted([*special_shapes, DEFAULT_SHAPE, DEFAULT_SHAPE])
+    assert sorted(booted_shapes) == sorted([*special_shapes, DEFAULT_SHAPE, DEFAULT_SHAPE])
 
 
 def test_workers_begin_with_the_lab_that_the_longest_units_need() -> None:
@@ -150,7 +175,7 @@ def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
     """
     estimates = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate(DEFAULT_SHAPE, 1900)]
     actual = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate(DEFAULT_SHAPE, 10)]
-    run = simulate_run(unit_scheduler(2, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
+    run = simulate_with_estimates(estimates=estimates, actual=actual, workers=2)
     assert [len(worker.run_indices) for worker in run.workers] == [3, 2]
     assert run.seconds < BOOT_SECONDS + 4 * 600
 
@@ -193,7 +218,7 @@ def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> No
     # The worker with the default shape has only one item, so it has already been told to shut down.
     (default_worker,) = (worker for worker in workers if worker.shutting_down)
     (five_manager_worker,) = (worker for worker in workers if worker is not default_worker)
-    shutdown_order = None
+    shutdown_order = None  # the last entry in the queue of a worker that is shutting down
     assert [*default_worker.queue] == [0, shutdown_order]
 
     scheduler.mark_test_complete(default_worker, 0)
@@ -216,7 +241,7 @@ def test_every_item_starts_once_despite_worker_deaths(workers: int) -> None:
 @pytest.mark.parametrize("workers", [1, 2, 4, 8, 20])
 @pytest.mark.parametrize("scenario_count", [0, 1, 7, 8, 16, 17, 40])
 def test_every_item_starts_once_for_any_number_of_items(workers: int, scenario_count: int) -> None:
-    """`simulate_run` makes the assertion."""
+    """`simulate_run` asserts that every item ran exactly once."""
     simulate_unit_scheduler(full_drill()[:scenario_count], workers)
 
 
@@ -235,15 +260,21 @@ def ideal_run_time(durations: Sequence[float], workers: int) -> float:
     return max(finish_times)
 
 
+def random_duration(rng: random.Random) -> float:
+    """Return a typical scenario's duration: 15 s, plus 20 s for each restart of the managers, plus noise."""
+    restart_count = rng.choice([0, 0, 1, 1, 2, 2, 3, 6])
+    return 15 + 20 * restart_count + rng.uniform(0, 15)
+
+
 def mean_ratio_to_ideal(scenario_count: int, workers: int, *, has_estimates: bool = True) -> float:
     """Return the mean ratio to the ideal run time, over random sets of default-shape scenarios of 15 to 150 s."""
     rng = random.Random(1)
     ratios = []
     for _ in range(60):
-        # 15 s, plus 20 s for each restart of the managers, plus noise.
-        durations = [15 + 20 * rng.choice([0, 0, 1, 1, 2, 2, 3, 6]) + rng.uniform(0, 15) for _ in range(scenario_count)]
+        durations = [random_duration(rng) for _ in range(scenario_count)]
         items = [ScenarioEstimate(DEFAULT_SHAPE, each) for each in durations]
-        run = simulate_run(unit_scheduler(workers, by_node_id(items) if has_estimates else {}, BOOT_SECONDS), items)
+        estimates = by_node_id(items) if has_estimates else {}
+        run = simulate_run(unit_scheduler(workers, estimates, BOOT_SECONDS), items)  # boots take no time here
         ratios.append(run.seconds / ideal_run_time(durations, workers))
     return sum(ratios) / len(ratios)
 
@@ -283,7 +314,7 @@ def simulate_host_loss(items: Sequence[ScenarioEstimate], workers: int, loss: Ho
 
 @pytest.mark.parametrize("lost_at", range(0, 500, 50))
 def test_every_item_finishes_once_whenever_a_host_is_lost(lost_at: int) -> None:
-    """`simulate_run` makes the assertion."""
+    """`simulate_run` asserts that every item ran exactly once."""
     items = full_drill()
     loss = HostLoss(worker_numbers=range(5), at=lost_at)
     assert not simulate_host_loss(items, workers=10, loss=loss).crashed_node_ids
@@ -294,7 +325,9 @@ def test_late_host_loss_adds_detection_boot_and_rerun_time() -> None:
     """The host is lost at 110 s, during its 100 s scenario, and the loss is noticed 60 s later."""
     items = [ScenarioEstimate(DEFAULT_SHAPE, 100)] * 2
     loss = HostLoss(worker_numbers=range(1), at=110)
-    assert simulate_host_loss(items, workers=2, loss=loss).seconds == 110 + 60 + BOOT_SECONDS + 100
+    rerun_seconds = 100
+    run = simulate_host_loss(items, workers=2, loss=loss)
+    assert run.seconds == loss.at + loss.noticed_after + BOOT_SECONDS + rerun_seconds
 
 
 @pytest.mark.parametrize(
@@ -313,7 +346,8 @@ def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
     items = [ScenarioEstimate(DEFAULT_SHAPE, each) for each in seconds]
     loss = HostLoss(worker_numbers=range(3), at=100)
     simulate_host_loss(items, workers=3, loss=loss)
-    assert [[seconds[index] for index in spare.run_indices] for spare in loss.spare_workers] == expected_by_spare
+    for spare, expected_seconds in zip(loss.spare_workers, expected_by_spare, strict=True):
+        assert [seconds[index] for index in spare.run_indices] == expected_seconds
 
 
 def test_no_work_is_reserved_for_a_spare_worker_that_has_exited() -> None:

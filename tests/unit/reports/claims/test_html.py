@@ -10,7 +10,10 @@ its cells. Known Docker issues are listed like claims; an issue that "held" was 
 
 import re
 from html.parser import HTMLParser
+from typing import NamedTuple
 from urllib.parse import unquote
+
+import pytest
 
 from fakes.stored_runs import (
     HELD,
@@ -31,35 +34,45 @@ from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.reports.claims.html import as_html
 
 
+class Element(NamedTuple):
+    tag: str
+    attributes: dict[str, str]
+
+
 class Page(HTMLParser):
     """A parsed page: its elements with their attributes, and its text outside styles and scripts."""
 
     def __init__(self, page: str) -> None:
         super().__init__()
-        self.elements: list[tuple[str, dict[str, str]]] = []
+        self.elements: list[Element] = []
         self.text = ""
         self._open_tags: list[str] = []
         self.feed(page)
         self.close()
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        self.elements.append((tag, {name: value or "" for name, value in attrs}))
+        attributes = {name: value or "" for name, value in attrs}
+        self.elements.append(Element(tag, attributes))
         self._open_tags.append(tag)
 
     def handle_endtag(self, tag: str) -> None:
         # Also close the elements inside it that have no end tag, such as <br>.
-        while self._open_tags and self._open_tags.pop() != tag:
-            pass
+        while self._open_tags:
+            closed_tag = self._open_tags.pop()
+            if closed_tag == tag:
+                break
 
     def handle_data(self, data: str) -> None:
-        if not {"style", "script"} & set(self._open_tags):
+        is_code = "style" in self._open_tags or "script" in self._open_tags
+        if not is_code:
             self.text += data
 
     def attribute_values(self, attribute: str) -> list[str]:
         return [attributes[attribute] for _, attributes in self.elements if attribute in attributes]
 
     def count_class(self, class_: str) -> int:
-        return sum(class_ in attributes.get("class", "").split() for _, attributes in self.elements)
+        """Return the number of elements that have this CSS class."""
+        return len([classes for classes in self.attribute_values("class") if class_ in classes.split()])
 
 
 def page_for_outcome(outcome: Outcome, **claim_fields: str) -> str:
@@ -68,11 +81,18 @@ def page_for_outcome(outcome: Outcome, **claim_fields: str) -> str:
     return as_html(build([make_claim(**claim_fields)], [run]))
 
 
+def claim_section(page: str, element_id: str) -> str:
+    """Return the HTML of one claim: its row of the matrix, and its evidence."""
+    (section,) = re.findall(rf'<tbody class="claim" id="{element_id}".*?</tbody>', page, re.DOTALL)
+    return section
+
+
 class TestHostileText:
     page = as_html(hostile_matrix())
     parsed = Page(page)
 
     def test_markup_is_escaped(self) -> None:
+        """`HOSTILE` tries to add a <script>, and an <img> with an `onerror` handler."""
         tags = [tag for tag, _ in self.parsed.elements]
         harmless_page = Page(as_html(sample_matrix()))
         assert set(tags) == {tag for tag, _ in harmless_page.elements}
@@ -82,6 +102,7 @@ class TestHostileText:
         assert not event_handlers
 
     def test_escaped_text_is_complete(self) -> None:
+        """The text appears in full as a claim's id, a verdict's two values, a Docker version and a run's id."""
         assert HOSTILE in self.parsed.text
         assert f"claim {HOSTILE}" in self.parsed.text
         assert f"expected{HOSTILE}observed{HOSTILE}" in self.parsed.text
@@ -116,17 +137,19 @@ class TestPage:
         assert {"D1", "moby-1", "D1-26.1.5-docker"} <= set(ids)
 
     def test_each_finding_has_a_text_label_beside_its_symbol(self) -> None:
-        for word in ("held", "refuted", "varies", "not checked", "reproduced", "not reproduced", "sometimes"):
+        claim_labels = ("held", "refuted", "varies", "not checked")
+        known_issue_labels = ("reproduced", "not reproduced", "sometimes")
+        for word in (*claim_labels, *known_issue_labels):
             assert re.search(rf"<b><span aria-hidden=\"true\">.</span> {word}</b>", self.page)
 
     def test_unexpected_result_is_marked_in_cell_and_evidence(self) -> None:
         """D2 is refuted on both engines, which is unexpected only on 26.1.5."""
-        (body,) = re.findall(r'<tbody class="claim" id="D2".*?</tbody>', self.page, re.DOTALL)
-        engines = re.findall(r'<td role="cell" data-engine="([^"]*)".*?</td>', body, re.DOTALL)
+        section = claim_section(self.page, "D2")
+        engines = re.findall(r'<td role="cell" data-engine="([^"]*)".*?</td>', section, re.DOTALL)
         assert engines == ["20.10.5", "26.1.5"]
-        assert body.count("! unexpected") == 2  # once in the cell, and once in the evidence
-        assert body.index('data-engine="26.1.5"') < body.index("! unexpected")
-        assert "! unexpected (expected outcome: held)" in body
+        assert section.count("! unexpected") == 2  # once in the cell, and once in the evidence
+        assert section.index('data-engine="26.1.5"') < section.index("! unexpected")  # not in 20.10.5's cell
+        assert "! unexpected (expected outcome: held)" in section
 
     def test_expected_result_is_not_marked(self) -> None:
         # The legend uses the class too, so compare the two pages.
@@ -150,12 +173,12 @@ class TestPage:
 
         So each of its elements with the CSS class `held` also has `trouble`, which selects the colours for issues.
         """
-        (body,) = re.findall(r'<tbody class="claim" id="moby-1".*?</tbody>', self.page, re.DOTALL)
-        classes = {each for each in Page(body).attribute_values("class") if "held" in each.split()}
+        section = claim_section(self.page, "moby-1")
+        classes = {each for each in Page(section).attribute_values("class") if "held" in each.split()}
         assert classes == {"mark trouble held", "verdict trouble held", "trouble held"}
 
     def test_linked_claim_highlights_only_its_statement(self) -> None:
-        """`said` is the CSS class of a claim's statement."""
+        """A link to a claim (CSS `:target`) highlights the class `said`, which only the statements may have."""
         assert "tbody.claim:target .said {" in self.page
         assert self.parsed.count_class("said") == 8  # four claims and four known issues
 
@@ -166,11 +189,18 @@ class TestPage:
         assert re.search("<small>1 of 1</small><small>95[^<]*</small><small>1 unknown</small>", page)
         assert "<dd>the scenario failed before this check: timed out</dd>" in page
 
-    def test_rationale_is_shown_only_if_the_result_confirms_it(self) -> None:
+    @pytest.mark.parametrize(
+        ("outcome", "explanations"),
+        [
+            pytest.param(HELD, ["It is so."], id="held: why it holds"),
+            pytest.param(REFUTED, [], id="refuted: neither applies"),
+            pytest.param(UNKNOWN, ["No such host."], id="unknown: why it cannot be checked"),
+        ],
+    )
+    def test_rationale_is_shown_only_if_the_result_confirms_it(self, outcome: Outcome, explanations: list[str]) -> None:
         """`because` explains why the claim holds. `out_of_reach` explains why a lab cannot check it."""
-        for outcome, explanations in ((HELD, ["It is so."]), (REFUTED, []), (UNKNOWN, ["No such host."])):
-            page = page_for_outcome(outcome, because="It is so.", out_of_reach="No such host.")
-            assert re.findall('<p class="why">(.*?)</p>', page) == explanations
+        page = page_for_outcome(outcome, because="It is so.", out_of_reach="No such host.")
+        assert re.findall('<p class="why">(.*?)</p>', page) == explanations
 
     def test_backticks_in_claim_text_become_code(self) -> None:
         page = as_html(build([make_claim(text="Say `a --b <c>` twice.")], []))
@@ -186,6 +216,7 @@ class TestPage:
         assert as_html(sample_matrix(backwards=True)) == self.page
 
     def test_outdated_evidence_is_separate_and_its_run_is_listed(self) -> None:
+        """A run is outdated if its scenario has been revised since. It is shown, but does not count as a result."""
         old = make_run(record(make_verdict("D1", REFUTED, "gone"), status="failed"))
         page = as_html(build([make_claim()], [], outdated=[old]))
         assert "<small>outdated: refuted, 1 of 1</small>" in page

@@ -4,6 +4,7 @@ The grid has a column per run, newest first, and a row per scenario or claim (a 
 scenarios test, such as D1). A change is a row whose result differs from that of an earlier run on the same lab setup.
 `record` makes one trial, which is one execution of a scenario. It has passed unless it is given another status.
 A column's `first` is its first stored run: a run that is split into shards (CI jobs) stores one for each shard.
+The index is an SQLite cache of the run files. A trial is "broken" if the lab failed, and the grid groups such failures.
 """
 
 import json
@@ -42,6 +43,7 @@ def run_index(tmp_path: Path) -> Iterator[RunIndex]:
 
 
 def build_grid(run_index: RunIndex, directory: Path, max_runs: int = 9) -> Grid:
+    """Index the runs in `directory`, and return the grid of the newest `max_runs`: by default, enough for any test."""
     run_index.update([directory])
     return build_history_grid(run_index, max_runs)
 
@@ -52,7 +54,9 @@ def trial_counts_by_run(grid: Grid, name: str) -> list[dict[str, int] | None]:
     return [None if cell is None else dict(cell.counts) for cell in row.cells]
 
 
-def test_grid_lists_newest_run_first_with_trial_counts(tmp_path: Path, run_index: RunIndex) -> None:
+@pytest.fixture
+def grid_of_three_runs(tmp_path: Path, run_index: RunIndex) -> Grid:
+    """A grid in which D1 held in run 1, had mixed outcomes in run 2, and was not tested in run 3."""
     store_run(tmp_path, 1, record(make_verdict("D1", HELD), name="a"))
     held = record(make_verdict("D1", HELD), name="a", trial=1)
     refuted = record(make_verdict("D1", REFUTED), name="a", trial=2)
@@ -60,15 +64,25 @@ def test_grid_lists_newest_run_first_with_trial_counts(tmp_path: Path, run_index
     store_run(
         tmp_path, 3, record(name="procedure[machines-lost]", status="broken", reason="no disk"), record(name="upgrade")
     )
-    grid = build_grid(run_index, tmp_path)
+    return build_grid(run_index, tmp_path)
+
+
+def test_grid_lists_newest_run_first_with_trial_counts(grid_of_three_runs: Grid) -> None:
+    grid = grid_of_three_runs
     assert [column.first.id for column in grid.columns] == [run_id(3), run_id(2), run_id(1)]
     assert trial_counts_by_run(grid, "D1") == [None, {"held": 1, "refuted": 1}, {"held": 1}]
-    (row,) = grid.rows_of_kind(RowKind.CLAIM)
-    mixed_cell = row.cells[1]
+
+
+def test_cell_with_mixed_trials_shows_the_worse_outcome_and_its_share(grid_of_three_runs: Grid) -> None:
+    (row,) = grid_of_three_runs.rows_of_kind(RowKind.CLAIM)
+    _run_3_cell, mixed_cell, _run_1_cell = row.cells
     assert mixed_cell is not None
     assert mixed_cell.outcome == "refuted"  # the worse of the two
     assert mixed_cell.share == "1/2"  # one of the two trials has that outcome
-    # These scenarios get their own kinds of row because of their names.
+
+
+def test_procedure_and_upgrade_rows_are_recognized_by_the_scenarios_name(grid_of_three_runs: Grid) -> None:
+    grid = grid_of_three_runs
     assert [row.name for row in grid.rows_of_kind(RowKind.PROCEDURE)] == ["procedure[machines-lost]"]
     assert [row.name for row in grid.rows_of_kind(RowKind.UPGRADE)] == ["upgrade"]
 
@@ -86,7 +100,8 @@ def test_different_outcome_on_the_same_lab_setup_is_a_change(tmp_path: Path, run
     store_run(tmp_path, 3, record(name="b", status="failed", reason="refuted"), record(name="a"))
     (change,) = build_grid(run_index, tmp_path).changes
     assert change.row.name == "b"  # "a" differs only on another engine
-    assert (change.before.outcome, change.after.outcome) == ("passed", "failed")
+    assert change.before.outcome == "passed"
+    assert change.after.outcome == "failed"
     assert change.earlier_column.first.id == run_id(1)
 
 
@@ -139,7 +154,8 @@ def test_missing_shard_alone_is_not_a_change(
             store_shard(tmp_path, night, shard_number, trial)
     grid = build_grid(run_index, tmp_path)
     changed_rows = [change.row.name for change in grid.changes]
-    assert ("D1" in changed_rows) == is_change
+    is_d1_changed = "D1" in changed_rows
+    assert is_d1_changed == is_change
 
     # Both reports say how many of its two shards each night lacks.
     missing_counts = [2 - len(outcomes) for outcomes in reversed(nights)]  # newest first, like the grid
@@ -163,16 +179,17 @@ def test_significantly_different_failure_rate_is_a_change(
 ) -> None:
     """`failure_counts` has the number of failures among 20 trials, in the first run and in the second."""
     for number, failures in enumerate(failure_counts, start=1):
-        trials = [record(name="a", trial=n, status="failed" if n <= failures else "passed") for n in range(1, 21)]
+        statuses = ["failed"] * failures + ["passed"] * (20 - failures)
+        trials = [record(name="a", trial=n, status=status) for n, status in enumerate(statuses, start=1)]
         store_run(tmp_path, number, *trials)
     assert len(build_grid(run_index, tmp_path).changes) == change_count
 
 
-@pytest.mark.parametrize("other", [{"managers": 5}, {"workers": 2}, {"provider": "libvirt"}], ids=str)
+@pytest.mark.parametrize("setup_difference", [{"managers": 5}, {"workers": 2}, {"provider": "libvirt"}], ids=str)
 def test_runs_on_different_lab_setups_are_not_compared(
-    tmp_path: Path, run_index: RunIndex, other: dict[str, Any]
+    tmp_path: Path, run_index: RunIndex, setup_difference: dict[str, Any]
 ) -> None:
-    store_run(tmp_path, 1, record(name="a"), **other)
+    store_run(tmp_path, 1, record(name="a"), **setup_difference)
     store_run(tmp_path, 2, record(name="a", status="failed"))
     assert build_grid(run_index, tmp_path).changes == []
 
@@ -267,7 +284,7 @@ def test_command_writes_html_and_json_and_prints_changes(tmp_path: Path, capsys:
 @pytest.mark.usefixtures("_temporary_state_dir")
 def test_corrupt_index_is_rebuilt(tmp_path: Path) -> None:
     reports = tmp_path / "reports"
-    for number in range(1, 40):
+    for number in range(1, 40):  # enough runs for the database to have several pages
         day_of_month = number % 28 + 1
         store_run(reports / "results", day_of_month, record(name=f"a{number}"), id=run_id(number))
     assert main.main(["history", f"--reports-dir={reports}"]) == 0
@@ -310,10 +327,12 @@ def test_broken_reasons_differing_only_in_lab_or_id_are_grouped(tmp_path: Path, 
     nodes_down = [f"node {node_id} is down for 3s", f"node {other_node_id} is down for 1m20.5s"]
     reasons = [*boot_timeouts, *nodes_down, "no disk"]
     store_run(tmp_path, 1, *(record(name=f"s{n}", status="broken", reason=each) for n, each in enumerate(reasons)))
-    assert [each.occurrences for each in build_grid(run_index, tmp_path).lab_failures] == [3, 2, 1]
+    group_sizes = [each.occurrences for each in build_grid(run_index, tmp_path).lab_failures]
+    assert group_sizes == [len(boot_timeouts), len(nodes_down), 1]
 
 
 def test_older_runs_are_loaded_on_demand_and_counted_once(tmp_path: Path, run_index: RunIndex) -> None:
+    """The first grid needs only run 2. The second also loads run 1, and must not add run 2's trial again."""
     store_run(tmp_path, 1, record(name="a", status="failed"))
     store_run(tmp_path, 2, record(name="a"))
     assert trial_counts_by_run(build_grid(run_index, tmp_path, max_runs=1), "a") == [{"passed": 1}]

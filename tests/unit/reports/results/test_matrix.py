@@ -1,13 +1,19 @@
 """Tests for building the claims matrix (a row per claim, a column per lab setup) from stored runs, and for detecting
 results that contradict a claim's expected outcome.
 
-A claim is a statement about Docker, and a trial is one run of a scenario. `build` makes a matrix from claims and runs.
-`trials` takes one tuple per scenario, with the outcome of claim D1 in each of its trials.
-`record` makes one trial: its verdicts, and in `claims` the ids that its scenario declares. The registry lists all
-claims with their expected outcomes. Intervals are 95 % Wilson intervals.
+A claim is a statement about Docker, such as D1. The registry lists all claims with their expected outcomes. A scenario
+is a test that declares some claims, and a trial is one execution of it. A verdict is a trial's outcome for one claim.
+A run is a session of trials on one lab setup.
 
-Trials with the same `name` belong to the same scenario. A trial's `status` is "passed" by default, and "broken" if the
-lab failed. A cell's `finding` sums up its trials, and its `reason` says why the claim was not checked, if so.
+    record(*verdicts, ...)   one trial. Trials with the same `name` belong to the same scenario. `claims` has the ids
+                             that the scenario declares. `status` is "passed" by default, or "broken" if the lab failed.
+    trials(*scenarios)       several trials, from one tuple per scenario with D1's outcome in each of its trials.
+                             `trials((HELD, HELD), (REFUTED,))` is three trials of two scenarios.
+    make_claim()             the claim D1, which is expected to hold
+    build(claims, runs)      the matrix
+
+A cell's `finding` sums up its trials, and its `reason` says why the claim was not checked, if so. Its `interval` is the
+95 % Wilson interval of the share of trials in which the claim holds.
 """
 
 import shlex
@@ -44,24 +50,14 @@ class TestCell:
     @pytest.mark.parametrize(
         ("scenarios", "finding", "depends_on_scenario"),
         [
-            ([(HELD, HELD)], CellFinding.HELD, False),
-            ([(REFUTED,)], CellFinding.REFUTED, False),
-            ([(HELD, REFUTED)], CellFinding.VARIED, False),
-            ([(VARIED,)], CellFinding.VARIED, False),
-            ([(HELD, HELD), (REFUTED, REFUTED)], CellFinding.VARIED, True),
-            ([(HELD, HELD), (HELD, REFUTED)], CellFinding.VARIED, False),
-            ([(HELD, UNKNOWN)], CellFinding.HELD, False),
-            ([(UNKNOWN,)], CellFinding.NOT_CHECKED, False),
-        ],
-        ids=[
-            "always held",
-            "refuted",
-            "mixed trials",
-            "varied within a trial",
-            "scenarios disagree",
-            "one scenario is mixed",
-            "unknown trial is ignored",
-            "only unknown",
+            pytest.param([(HELD, HELD)], CellFinding.HELD, False, id="always held"),
+            pytest.param([(REFUTED,)], CellFinding.REFUTED, False, id="refuted"),
+            pytest.param([(HELD, REFUTED)], CellFinding.VARIED, False, id="mixed trials"),
+            pytest.param([(VARIED,)], CellFinding.VARIED, False, id="varied within a trial"),
+            pytest.param([(HELD, HELD), (REFUTED, REFUTED)], CellFinding.VARIED, True, id="scenarios disagree"),
+            pytest.param([(HELD, HELD), (HELD, REFUTED)], CellFinding.VARIED, False, id="one scenario is mixed"),
+            pytest.param([(HELD, UNKNOWN)], CellFinding.HELD, False, id="unknown trial is ignored"),
+            pytest.param([(UNKNOWN,)], CellFinding.NOT_CHECKED, False, id="only unknown"),
         ],
     )
     def test_trials_combine_into_a_finding(
@@ -73,7 +69,7 @@ class TestCell:
         assert cell.depends_on_scenario == depends_on_scenario
 
     def test_counts_add_up_across_runs(self) -> None:
-        runs = [make_run(*trials((HELD, REFUTED)), id=id_) for id_ in map(run_id, (1, 2, 3))]
+        runs = [make_run(*trials((HELD, REFUTED)), id=run_id(number)) for number in (1, 2, 3)]
         assert only_cell(build([make_claim()], runs)).counts == TrialCounts(held=3, refuted=3)
 
     def test_a_run_that_is_stored_twice_counts_once(self) -> None:
@@ -81,7 +77,7 @@ class TestCell:
         assert only_cell(build([make_claim()], [run, run])).counts == TrialCounts(held=1)
 
     def test_few_trials_give_a_wide_confidence_interval(self) -> None:
-        """The interval is that of the share of trials in which the claim holds."""
+        """One trial that held shows only that the share is above 21 %, and two that it is above 34 %."""
         one_trial = cell_for_trials(*trials((HELD,)))
         assert one_trial.interval == pytest.approx((0.2065, 1), abs=1e-4)
         two_trials = cell_for_trials(*trials((HELD,), (HELD,)))
@@ -112,6 +108,7 @@ class TestCell:
         assert unknown.comparisons[0].observed == "the scenario failed before this check: timed out after 90 s"
 
     def test_a_trial_that_failed_after_one_of_its_verdicts_leaves_the_claim_unknown(self) -> None:
+        """A later check might have refuted the claim, so the verdict that held is not enough."""
         failed = record(make_verdict("D1", HELD), claims=("D1",), status="failed", reason="timed out after 90 s")
         assert cell_for_trials(failed).counts == TrialCounts(unknown=1)
 
@@ -134,32 +131,18 @@ class TestUnexpected:
     @pytest.mark.parametrize(
         ("expected", "scenarios", "unexpected"),
         [
-            (HELD, [(HELD,)], False),
-            (HELD, [(REFUTED,)], True),
-            (HELD, [(HELD, REFUTED)], True),
-            (HELD, [(HELD,), (REFUTED,)], True),
-            (HELD, [(UNKNOWN,)], False),
-            (REFUTED, [(REFUTED,)], False),
-            (REFUTED, [(HELD,)], True),
-            (REFUTED, [(REFUTED, HELD)], True),
-            (REFUTED, [(REFUTED,), (HELD,)], True),
-            (VARIED, [(HELD, REFUTED)], False),
-            (VARIED, [(HELD,)], False),
-            (UNKNOWN, [(REFUTED,)], False),
-        ],
-        ids=[
-            "held as expected",
-            "refuted instead of held",
-            "mixed trials instead of held",
-            "scenarios disagree instead of held",
-            "not checked",
-            "refuted as expected",
-            "held instead of refuted",
-            "mixed trials instead of refuted",
-            "scenarios disagree instead of refuted",
-            "varied as expected",
-            "may vary but held",
-            "no expectation",
+            pytest.param(HELD, [(HELD,)], False, id="held as expected"),
+            pytest.param(HELD, [(REFUTED,)], True, id="refuted instead of held"),
+            pytest.param(HELD, [(HELD, REFUTED)], True, id="mixed trials instead of held"),
+            pytest.param(HELD, [(HELD,), (REFUTED,)], True, id="scenarios disagree instead of held"),
+            pytest.param(HELD, [(UNKNOWN,)], False, id="not checked"),
+            pytest.param(REFUTED, [(REFUTED,)], False, id="refuted as expected"),
+            pytest.param(REFUTED, [(HELD,)], True, id="held instead of refuted"),
+            pytest.param(REFUTED, [(REFUTED, HELD)], True, id="mixed trials instead of refuted"),
+            pytest.param(REFUTED, [(REFUTED,), (HELD,)], True, id="scenarios disagree instead of refuted"),
+            pytest.param(VARIED, [(HELD, REFUTED)], False, id="varied as expected"),
+            pytest.param(VARIED, [(HELD,)], False, id="may vary but held"),
+            pytest.param(UNKNOWN, [(REFUTED,)], False, id="no expectation"),
         ],
     )
     def test_result_that_contradicts_the_registry_is_unexpected(
@@ -172,13 +155,15 @@ class TestUnexpected:
     def test_expectation_depends_on_the_engine_version(self) -> None:
         claim = make_claim(expected=HELD, expected_on={"20.10.5": REFUTED})
         runs = [make_run(*trials((REFUTED,)), id=run_id(1, engine), engine=engine) for engine in ("20.10.5", "26.1.5")]
-        assert [cell.unexpected for cell in build([claim], runs).rows[0].cells] == [False, True]
+        old_engine_cell, new_engine_cell = build([claim], runs).rows[0].cells
+        assert not old_engine_cell.unexpected
+        assert new_engine_cell.unexpected
 
 
 class TestNotChecked:
     def test_reason_names_why_the_scenario_was_skipped(self) -> None:
         # In the sample, D4's scenario did not run in the first column, was skipped in the second and ran in the third.
-        d4 = sample_matrix().rows[3]
+        (d4,) = (row for row in sample_matrix().rows if row.claim.id == "D4")
         assert [cell.reason for cell in d4.cells] == [
             "no scenario that checks it was run here",
             "scenario skipped: provider docker has no snapshots",
@@ -234,7 +219,12 @@ class TestOrder:
             make_run(record(), id=run_id(1, engine, provider), engine=engine, provider=provider)
             for engine, provider in pairs
         ]
-        assert build([], runs).columns == tuple(Column(*pair) for pair in reversed(pairs))
+        assert build([], runs).columns == (
+            Column("20.10.5", "other"),
+            Column("20.10.24", "docker"),
+            Column("26.1.5", "docker"),
+            Column("26.1.5", "libvirt"),
+        )
 
     def test_non_numeric_versions_can_be_sorted(self) -> None:
         ordered = sorted(["28.5.2", "28.5.2-rc1", "master", "9.0"], key=version_sort_key)
@@ -246,8 +236,8 @@ class TestOrder:
 
     def test_result_that_differs_between_versions_varies(self) -> None:
         runs = [
-            make_run(*trials((outcome,)), id=run_id(1, engine), engine=engine)
-            for outcome, engine in ((HELD, "1"), (REFUTED, "2"))
+            make_run(*trials((HELD,)), id=run_id(1, "1"), engine="1"),
+            make_run(*trials((REFUTED,)), id=run_id(1, "2"), engine="2"),
         ]
         assert build([make_claim()], runs).rows[0].finding is CellFinding.VARIED
 
@@ -257,10 +247,13 @@ class TestOrder:
 
 
 class TestQuotedObservations:
+    """A cell quotes what its trials observed, up to a limit. `unlisted_trials` counts the trials beyond that limit."""
+
     def test_identical_observations_are_merged_under_the_newest_run(self) -> None:
+        trial = record(make_verdict("D1", HELD, observed="back"))
         runs = [
-            make_run(record(make_verdict("D1", HELD, "back")), id=id_, started=started)
-            for id_, started in ((run_id(2), "2025-12-01T00:00:00Z"), (run_id(1), "2025-11-01T00:00:00Z"))
+            make_run(trial, id=run_id(2), started="2025-12-01T00:00:00Z"),
+            make_run(trial, id=run_id(1), started="2025-11-01T00:00:00Z"),
         ]
         (scenario,) = only_cell(build([make_claim()], runs)).scenarios
         (observation,) = scenario.observations
@@ -287,6 +280,8 @@ class TestQuotedObservations:
 
 
 class TestCommand:
+    """The report shows a command that runs a scenario again."""
+
     def test_command_reproduces_the_lab_setup(self) -> None:
         run = make_run(provider="libvirt", engine="28.5.2", managers=5, workers=2).run
         assert shlex.split(rerun_command(run, "drill-a[2 of $x'`]")) == [

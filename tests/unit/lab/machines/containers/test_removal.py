@@ -1,7 +1,10 @@
 """Cleanup removes only the Docker objects labelled with a lab's id and directory, and only swarmdrill's own images.
 
 A fake Docker client applies the label filters and logs each removal. `remove_built` removes swarmdrill's images, and
-returns a note for each labelled image that it keeps.
+returns a note for each labelled image that it keeps. `remove_lab` removes a lab's containers, networks and volumes.
+
+A label alone proves nothing, because an image or container that a user derives from swarmdrill's inherits it. So an
+image also needs swarmdrill's name, or its history if it has no name, and a container needs a node's name.
 """
 
 import json
@@ -19,7 +22,7 @@ NODE_IMAGE = "swarmdrill/node:26.1.5-3eabc6e2d967"
 FRESH_IMAGE = "swarmdrill/fresh:bookworm-b4ffd5c46962"
 # The history comments of an image that swarmdrill imported. An image derived from it has more entries.
 IMPORT_HISTORY = [built_images.IMPORT_COMMENT]
-NODE_CONTAINER = "swarmdrill-run-1-manager1"
+NODE_NAME = "swarmdrill-run-1-manager1"  # the tests give it to a container, a network and a volume
 
 
 class FakeEngine:
@@ -35,37 +38,41 @@ class FakeEngine:
         # The client is a shell script, so the engine's state is kept in files. For each resource NAME:
         # - NAME has its labels, and .rows/NAME the line that a listing prints for it.
         # - For an image, .rows/NAME.kind and .rows/NAME.history have the output of `image inspect` and `history`.
-        #
-        # In the script:
-        # - `shift 2` skips the client's global option and its value.
-        # - `listed DIRECTORY ARGUMENTS` prints the rows that match every `label=KEY` and `label=KEY=VALUE` filter.
-        #   It pads a resource's labels with spaces to match whole words, and clears `fits` at a mismatch.
-        # - `for last; do :; done` sets `last` to the last argument, which is the image's id.
         shim = only_shims(directory / "bin", monkeypatch)
         shim(
             "docker",
-            f"""shift 2
+            f"""shift 2  # skip the client's global option and its value
 verb=$1; shift
 case $verb in network|volume|image) verb="$verb $1"; shift ;; esac
-listed() {{
-    where=$1; shift
-    for file in "$where"/*; do
+
+# has_label FILE FILTER: succeed if FILE has the label, given as KEY=VALUE or as KEY. The spaces delimit whole labels.
+has_label() {{
+    case $2 in *=*) wanted=" $2 " ;; *) wanted=" $2=" ;; esac
+    case " $(cat "$1") " in *"$wanted"*) return 0 ;; esac
+    return 1
+}}
+
+# list_matching DIRECTORY ARGUMENTS: print the row of each resource that has every label=... among the arguments.
+list_matching() {{
+    directory=$1; shift
+    for file in "$directory"/*; do
         [ -f "$file" ] || continue
-        labels=" $(cat "$file") "; fits=yes
-        for word in "$@"; do
-            case $word in label=*=*) case $labels in *" ${{word#label=}} "*) ;; *) fits= ;; esac ;;
-            label=*) case $labels in *" ${{word#label=}}="*) ;; *) fits= ;; esac ;; esac
+        matches=yes
+        for argument in "$@"; do
+            case $argument in label=*) has_label "$file" "${{argument#label=}}" || matches=no ;; esac
         done
-        [ -z "$fits" ] || cat "${{file%/*}}/.rows/${{file##*/}}"
+        [ $matches = no ] || cat "$directory/.rows/${{file##*/}}"
     done
 }}
+
+for last_argument; do :; done  # for `image inspect` and `history`, this is the image's id
 case $verb in
-images) listed {self._images} "$@" ;;
-ps) listed {self._resources}/container "$@" ;;
-"network ls") listed {self._resources}/network "$@" ;;
-"volume ls") listed {self._resources}/volume "$@" ;;
-"image inspect") for last; do :; done; cat {self._images}/.rows/"$last".kind ;;
-history) for last; do :; done; cat {self._images}/.rows/"$last".history ;;
+images) list_matching {self._images} "$@" ;;
+ps) list_matching {self._resources}/container "$@" ;;
+"network ls") list_matching {self._resources}/network "$@" ;;
+"volume ls") list_matching {self._resources}/volume "$@" ;;
+"image inspect") cat {self._images}/.rows/"$last_argument".kind ;;
+history) cat {self._images}/.rows/"$last_argument".history ;;
 rmi)
     case "$*" in *used*) echo "conflict: container 1 is using it" >&2; exit 1 ;; esac
     echo "rmi $*" >> {self._removal_log} ;;
@@ -81,7 +88,8 @@ esac
         self._add(self._images, identifier, labels, row=f"{name} {identifier}")
         rows = self._images / ".rows"
         (rows / f"{identifier}.kind").write_text(f"{label}\n")
-        (rows / f"{identifier}.history").write_text("".join(f"{json.dumps(each)}\n" for each in comments or [""]))
+        history = comments or [""]  # by default, one entry without a comment
+        (rows / f"{identifier}.history").write_text("".join(f"{json.dumps(comment)}\n" for comment in history))
 
     def add(self, kind: str, name: str, lab: str, directory: str) -> None:
         """Add a container, network or volume that is labelled with this lab id and lab directory."""
@@ -111,10 +119,9 @@ class TestImages:
         assert engine.removed() == [f"rmi {NODE_IMAGE}", f"rmi {FRESH_IMAGE}"]
 
     def test_every_release_tag_matches_the_name_pattern(self) -> None:
-        assert all(
-            built_images.IMAGE_NAME_PATTERN.fullmatch(image.node_image_tag(release))
-            for release in builtin_releases().values()
-        )
+        """Cleanup recognizes its images by this pattern, so it would leave behind any that does not match."""
+        for release in builtin_releases().values():
+            assert built_images.IMAGE_NAME_PATTERN.fullmatch(image.node_image_tag(release))
 
     @pytest.mark.parametrize(
         "name", ["mine:latest", "swarmdrill/node:mine", "registry/swarmdrill/node:26.1.5-3eabc6e2d967"]
@@ -128,6 +135,7 @@ class TestImages:
         assert engine.removed() == [f"rmi {NODE_IMAGE}"]
 
     def test_untagged_image_is_removed_only_if_it_was_imported(self, engine: FakeEngine) -> None:
+        """Image 1 is swarmdrill's. Image 2 was built on top of such a one, and image 3 has an unknown label value."""
         engine.add_image("<none>:<none>", "sha256:1", label="node", comments=IMPORT_HISTORY)
         engine.add_image(
             "<none>:<none>", "sha256:2", label="node", comments=["buildkit.dockerfile.v0", *IMPORT_HISTORY]
@@ -163,7 +171,7 @@ class TestLab:
         # A user's container that was made from a node's image. It inherits the lab's labels, but lacks a node's name.
         engine.add("container", "derived", lab="run-1", directory="/labs/run-1")
         for kind in ("container", "network", "volume"):
-            engine.add(kind, NODE_CONTAINER, lab="run-1", directory="/labs/run-1")
+            engine.add(kind, NODE_NAME, lab="run-1", directory="/labs/run-1")
             engine.add(kind, "other-directory", lab="run-1", directory="/home/me")
             engine.add(kind, "other-id", lab="run-2", directory="/labs/run-1")
         return engine
@@ -171,13 +179,15 @@ class TestLab:
     def test_other_directories_and_derived_containers_are_kept(self, populated_engine: FakeEngine) -> None:
         Containers(host()).remove_lab("run-1", "/labs/run-1")
         assert populated_engine.removed() == [
-            f"{verb} {NODE_CONTAINER}" for verb in ("rm --force --volumes", "network rm", "volume rm --force")
+            f"rm --force --volumes {NODE_NAME}",
+            f"network rm {NODE_NAME}",
+            f"volume rm --force {NODE_NAME}",
         ]
 
     def test_without_a_directory_everything_with_the_lab_id_is_removed(self, populated_engine: FakeEngine) -> None:
         Containers(host()).remove_lab("run-1", None)
         assert populated_engine.removed() == [
-            f"rm --force --volumes derived other-directory {NODE_CONTAINER}",
-            f"network rm other-directory {NODE_CONTAINER}",
-            f"volume rm --force other-directory {NODE_CONTAINER}",
+            f"rm --force --volumes derived other-directory {NODE_NAME}",
+            f"network rm other-directory {NODE_NAME}",
+            f"volume rm --force other-directory {NODE_NAME}",
         ]
