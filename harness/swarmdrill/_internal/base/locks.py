@@ -16,15 +16,15 @@ from swarmdrill._internal.base.waiting import Answer, Condition, Done, NotYet, w
 
 # The time allowed for removing a dead process's leftovers and freeing its lock.
 REMOVAL_TIMEOUT_SECONDS = 120
-# `struct flock` of fcntl(2): type, whence, start, length, process.
+# Files are locked with fcntl(2), directories with flock(2). fcntl's `struct flock`: type, whence, start, length, pid.
 _FLOCK_FORMAT = "@hhqqi4x"
 
 
 class LockPurpose(IntEnum):
     """The reason for a lock. Its value is the number of locked bytes, so querying a lock also reveals its purpose."""
 
-    USE = 1
-    REMOVAL = 2
+    USE = 1  # may last long, so other processes fail instead of waiting
+    REMOVAL = 2  # the holder is deleting the resource, so a process that wants to use it waits
 
 
 @contextmanager
@@ -35,7 +35,7 @@ def hold_lock(path: Path, resource: Message, purpose: LockPurpose = LockPurpose.
     if another process uses the resource, or another user owns it.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
-    while True:
+    while True:  # `continue` tries again with a newly opened file
         with _open_lock_file(path, resource) as file:
             if _try_lock(file, purpose):
                 is_current_file = path.exists() and os.fstat(file.fileno()).st_ino == path.stat().st_ino
@@ -50,7 +50,7 @@ def hold_lock(path: Path, resource: Message, purpose: LockPurpose = LockPurpose.
                 what = message("{what} is removed", what=resource)
                 wait_for_removal(what, lambda: read_lock_purpose(path) is LockPurpose.REMOVAL)
                 continue
-            file.seek(0)
+            file.seek(0)  # the file has the holder's process id
             pid = file.read().strip() or "unknown"
             problem = message(
                 "{what} is in use by process {process}: wait for that process or stop it", what=resource, process=pid
@@ -73,19 +73,16 @@ def is_lock_held(path: Path) -> bool:
 
 
 def read_lock_purpose(path: Path) -> LockPurpose | None:
-    """Return the purpose for which a live process holds the lock file; None if it is free.
-
-    The query takes no lock (fcntl(2), F_OFD_GETLK), so it never blocks another process.
-    """
-    try:
+    """Return the purpose for which a live process holds the lock file; None if it is free."""
+    try:  # the query takes no lock (fcntl(2), F_OFD_GETLK), so it never blocks another process
         with path.open("rb") as file:
             lock = fcntl.fcntl(file, fcntl.F_OFD_GETLK, _pack_flock(fcntl.F_WRLCK, length=max(LockPurpose)))
     except FileNotFoundError:
         return None
     except PermissionError:
         return LockPurpose.USE
-    kind, _, _, length, _ = struct.unpack(_FLOCK_FORMAT, lock)
-    return None if kind == fcntl.F_UNLCK else LockPurpose(length)
+    lock_type, _whence, _start, length, _pid = struct.unpack(_FLOCK_FORMAT, lock)
+    return None if lock_type == fcntl.F_UNLCK else LockPurpose(length)
 
 
 @contextmanager
@@ -120,7 +117,7 @@ def wait_for_slot(directory: Path, slots: int, resource: Message, *, timeout: fl
     """
 
     def poll_position() -> Answer[None]:
-        ahead = len([number for number in held_tickets(directory) if number < ticket])
+        ahead = len([number for number in held_tickets(directory) if number < ticket])  # `ticket` is taken below
         return Done(None) if ahead < slots else NotYet(message("{number} ahead in the queue", number=ahead))
 
     with take_ticket(directory) as ticket:
@@ -135,16 +132,16 @@ def take_ticket(directory: Path, wait_until_ready: Callable[[], None] = lambda: 
     `wait_until_ready` is called first and may block; no other process can take a ticket meanwhile.
     """
     directory.mkdir(parents=True, exist_ok=True)
-    queue = os.open(directory, os.O_RDONLY)
+    directory_descriptor = os.open(directory, os.O_RDONLY)
     try:
-        fcntl.flock(queue, fcntl.LOCK_EX)
+        fcntl.flock(directory_descriptor, fcntl.LOCK_EX)
         wait_until_ready()
         number = max(held_tickets(directory), default=0) + 1
         path = directory / f"{number}.lock"
         file = path.open("a+")
-        _try_lock(file, LockPurpose.USE)
+        _try_lock(file, LockPurpose.USE)  # succeeds, because nobody holds this number
     finally:
-        os.close(queue)
+        os.close(directory_descriptor)  # unlocks the directory, so that the next process can take a ticket
     try:
         yield number
     finally:
@@ -180,5 +177,5 @@ def _try_lock(file: IO[str], purpose: LockPurpose) -> bool:
     return True
 
 
-def _pack_flock(kind: int, length: int) -> bytes:
-    return struct.pack(_FLOCK_FORMAT, kind, os.SEEK_SET, 0, length, 0)
+def _pack_flock(lock_type: int, length: int) -> bytes:
+    return struct.pack(_FLOCK_FORMAT, lock_type, os.SEEK_SET, 0, length, 0)

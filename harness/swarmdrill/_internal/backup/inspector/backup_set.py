@@ -2,7 +2,8 @@
 
 A backup is good if nothing prevents its restore. Its state is the swarm's objects and members, rebuilt from its Raft
 log. With autolock, the backup is locked: its state needs the unlock key, but its log's length and terms are readable.
-`log.state` is Raft's HardState (term, commit index). The newest log has the highest `recency_key`: (last term, index).
+A term is an election's number. An entry is committed once a majority has it. `log.state` is Raft's HardState: the
+current term and the last committed index. The newest log has the highest `recency_key`: (last term, last index).
 """
 
 from collections import Counter
@@ -67,8 +68,8 @@ class BackupSet:
 
 
 class _Backup(NamedTuple):
-    files: StateFiles
-    inspection: Inspection
+    files: StateFiles  # the raw content, including the Raft log
+    inspection: Inspection  # what was decoded from the files; its `state` is None if the backup is locked
 
 
 def assess_backup_set(
@@ -82,12 +83,12 @@ def assess_backup_set(
     logs = [backup.files.log for backup in readable]
     newest_files, newest = max(readable, key=lambda backup: backup.files.log.recency_key)
 
-    # Find the managers without a good backup. If the state is locked, only the backups' own node ids are known.
+    # Find the managers without a good backup. A locked state hides the managers, so use the Raft voters' ids too.
     by_node_id = {each.identity.node_id: each for each in inspections if each.identity}
     manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
     good_node_ids = {node for node, inspection in by_node_id.items() if inspection.is_good}
     without_backup = [_node_name(node, newest.state) for node in manager_ids - good_node_ids]
-    voter_ids = set() if newest.state else _voter_ids(newest_files)  # a locked snapshot still lists the Raft ids
+    voter_ids = set() if newest.state else _voter_ids(newest_files)  # readable even in a locked snapshot
     voters_without_backup = voter_ids - {log.raft_id for log in logs}
     without_backup += [f"the manager with Raft id {raft_id:x}" for raft_id in voters_without_backup]
 
@@ -101,10 +102,10 @@ def assess_backup_set(
     swarm_ids = {each.identity.cluster_id for each in inspections if each.identity}
     should_predict = not is_consistent and not duplicated_nodes and len(swarm_ids) == 1
     log_positions = _log_positions(readable, unlock_keys) if should_predict else {}
-    differing = {}
+    differing_objects = {}
     if should_predict and newest.state:
         older = [each for each in inspections if each is not newest]
-        differing = {each.name: _list_differing_objects(each.state, newest.state) for each in older}
+        differing_objects = {each.name: _list_differing_objects(each.state, newest.state) for each in older}
     return BackupSet(
         newest=newest.name,
         twice=tuple(sorted(_node_name(node, newest.state) for node in duplicated_nodes)),
@@ -116,7 +117,7 @@ def assess_backup_set(
         compared=len(inspections) < 2 or all(each.state for each in inspections),
         outcomes=_predict_outcomes(log_positions),
         of_majorities=_outcomes_by_majority(log_positions, max(len(manager_ids), len(voter_ids))),
-        differing=differing,
+        differing=differing_objects,
     )
 
 
@@ -125,7 +126,7 @@ def _voter_ids(files: StateFiles) -> frozenset[int]:
     snapshots, _ = parse_snapshots(files.files_in(SNAPSHOTS))
     if not snapshots:
         return frozenset()
-    newest = snapshots[0]
+    newest = snapshots[0]  # a later entry of any kind but STATE changes the membership
     has_member_change = any(each.kind is not EntryKind.STATE for each in files.log.entries if each.index > newest.index)
     return frozenset() if has_member_change else newest.voter_ids
 
@@ -195,7 +196,7 @@ def _predict_outcomes(logs: Mapping[str, LogPosition]) -> tuple[str, ...]:
 def _outcomes_by_majority(logs: Mapping[str, LogPosition], manager_count: int) -> dict[str, tuple[str, ...]]:
     """Predict the outcome of restoring each minimal majority alone, if there are more backups than a quorum."""
     quorum = manager_count // 2 + 1
-    if not quorum < len(logs) <= _MAX_BACKUPS_FOR_MAJORITIES:
+    if len(logs) <= quorum or len(logs) > _MAX_BACKUPS_FOR_MAJORITIES:
         return {}
     return {
         ", ".join(majority): _predict_outcomes({name: logs[name] for name in majority})

@@ -1,6 +1,8 @@
 """Predict whose swarm state survives, and whether the managers converge, when they start with different Raft logs.
 All managers are stopped, some get an older state directory, and all start again, so each log is a prefix of the newest.
 A manager's "fate" is how its log then relates to the leader's. An "old log" is any log other than the newest.
+In Raft, a manager campaigns (asks for votes) under the next election number (term), and a log entry carries the term
+of the leader that wrote it. An entry is committed, and final, once a majority has it. `commit` is the last such index.
 
 Sources: etcd raft 3.3 to 3.5 (`raft.go`, `log.go`), used by Docker Engine 20.10 to 28, and SwarmKit
 `manager/state/raft/raft.go`. Engine 29 uses raft 3.6, where a leader that believes a follower to be ahead of it sends a
@@ -99,10 +101,8 @@ class Prediction:
 
 
 def voters_for(name: str, logs: Mapping[str, LogPosition]) -> tuple[str, ...]:
-    """Return the members that would vote for `name`: their log is not newer, and they know `name` as a member.
-
-    Source: `raft.go` Step (MsgVote), SwarmKit `raft.go` ProcessRaftMessage (drops an unknown member's request).
-    """
+    """Return the members that would vote for `name`: their log is not newer, and they know `name` as a member."""
+    # Source: `raft.go` Step (MsgVote), SwarmKit `raft.go` ProcessRaftMessage (drops an unknown member's request).
     return tuple(
         voter
         for voter, log in logs.items()
@@ -152,13 +152,13 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
         return Prediction(outcome, outcome, reasoning)
     usual: set[StartOutcome] = set()
     possible: set[StartOutcome] = set()
-    reasons: dict[Message, None] = {}  # an ordered set
+    reasons: list[Message] = []  # candidates with the same log repeat theirs, so duplicates are dropped at the end
     can_old_log_win = any(_managers_with_newer_log(name, logs) for name in candidates)
     for name in candidates:
         state_name = logs[name].state_name
         usual_fate, reason = _outcome_if_first_candidate(name, logs)
         same_log = [other for other in candidates if logs[other] == logs[name]]
-        reasons[message("{managers} can be elected. {reason}", managers=same_log, reason=reason)] = None
+        reasons.append(message("{managers} can be elected. {reason}", managers=same_log, reason=reason))
         possible_fates = _fates_with_unusual_timing(name, logs) if can_old_log_win else set()
         if usual_fate:  # None if this candidate does not usually stay the leader
             usual.add(StartOutcome(state_name, usual_fate))
@@ -167,8 +167,8 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
     unelectable = [name for name in logs if name not in candidates]
     if unelectable:
         text = message("{managers} cannot be elected: too many other managers have newer logs.", managers=unelectable)
-        reasons[text] = None
-    return Prediction(frozenset(usual), frozenset(possible), _format_reasoning(logs, reasons))
+        reasons.append(text)
+    return Prediction(frozenset(usual), frozenset(possible), _format_reasoning(logs, dict.fromkeys(reasons)))
 
 
 def _fates_with_unusual_timing(leader: str, logs: Mapping[str, LogPosition]) -> set[ReplicaFate]:
@@ -209,6 +209,7 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
         )
     else:
         reason = message("It leads in term {term}, and no manager has a higher term.", term=term)
+    # From here on, `name` stays the leader in `term`, although its log is old.
     if conflicting := [other for other in newer if logs[other].last_term == term]:  # rule 4: two leaders in one term
         return ReplicaFate.DIVERGED, message(
             "{leads} The log of {same} has different entries in that term, but Raft cannot detect the conflict. All "
@@ -235,7 +236,7 @@ def _count_certain_votes(name: str, newer: Iterable[str], term: int, logs: Mappi
     The voters are the managers in `newer` and that ex-leader, whose log now ends with an entry of `term`.
     """
     votes_from_newer = len([other for other in newer if logs[other].recency_key <= logs[name].recency_key])
-    has_ex_leaders_vote = term <= logs[name].last_term
+    has_ex_leaders_vote = term <= logs[name].last_term  # nobody votes for a log that is older than their own
     return votes_from_newer + 1 if has_ex_leaders_vote else votes_from_newer
 
 

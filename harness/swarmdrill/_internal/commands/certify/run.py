@@ -46,8 +46,8 @@ from swarmdrill._internal.pipeline.recovery import list_not_checked
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 
 CANARY_WRITE_SECONDS = 30
-# After these disasters the managers still have a state, which the restore must replace.
-_STATE_SURVIVES = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BAD_UPDATE)
+# After these disasters the managers still run, with a newer swarm state that the restore must replace.
+_DISASTERS_KEEPING_SWARM_STATE = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BAD_UPDATE)
 
 
 def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, client: Machine) -> DrillOutcome:
@@ -56,8 +56,8 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
     context = DrillContext.create(request, cluster, client)
     # Start with empty results, so that a drill that stops early still has an outcome.
     deployment = Deployment(context)
-    measurements = Costs()
-    disaster_began = 0.0  # Unix time; 0 until then
+    measurements = Costs()  # outages, recovery time (RTO) and lost writes (RPO)
+    disaster_began_at = 0.0  # Unix time; 0 until then
     engine_activity: backup_checks.EngineActivity = {}  # read after the backups, to attribute failures later
     try:
         deployment = deploy_workload(context, probe_restarts_last=True)
@@ -66,14 +66,14 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
                 engine_activity = backup_checks.read_engine_activity(cluster)
                 with checking_backups(context, engine_activity):
                     _wait_for_canary_write(context)
-                    restore_point = restore.read_restore_point(deployment)
-                    disaster_began = time.time()
+                    restore_point = restore.read_restore_point(deployment)  # what the restore must bring back
+                    disaster_began_at = time.time()
                     _cause_disaster(context, disaster, restore_point)
                 restored = _restore(deployment, disaster, restore_point)
-                measurements = _measure_and_check_targets(deployment, restored, disaster_began)
+                measurements = _measure_and_check_targets(deployment, restored, disaster_began_at)
     except (ConditionNotMet, LabBroken) as problem:
         has_restore_begun = bool(context.journal.recovery_times)  # each restore adds an entry
-        _record_abort(context, problem, during_disaster=disaster_began > 0 and not has_restore_begun)
+        _record_abort(context, problem, during_disaster=disaster_began_at > 0 and not has_restore_begun)
     finally:
         context.monitor.stop()
     return _build_outcome(deployment, disaster, measurements, engine_activity, time.time() - began)
@@ -107,14 +107,14 @@ def _restore(
     deployment: Deployment, disaster: DisasterName, restore_point: restore.RestorePoint
 ) -> restore.RestoreResult:
     reported = restore.failure_keys_blamed_on_backups(deployment.context.journal)  # not to be reported again
-    state_survives = disaster in _STATE_SURVIVES
+    state_survives = disaster in _DISASTERS_KEEPING_SWARM_STATE
     return restore.run_restore(
         deployment, restore_point, managers_run_newer_state=state_survives, disaster=disaster, reported_keys=reported
     )
 
 
 def _measure_and_check_targets(
-    deployment: Deployment, restore_result: restore.RestoreResult, disaster_began: float
+    deployment: Deployment, restore_result: restore.RestoreResult, disaster_began_at: float
 ) -> Costs:
     monitor, journal = deployment.context.monitor, deployment.context.journal
     required_responses = deployment.required_responses  # how many nodes must answer each probe
@@ -122,20 +122,20 @@ def _measure_and_check_targets(
     monitor.sample_tasks()
     times.spans = measure.time_recovery_phases(monitor, times.spans, times.began, required_responses)
     measurements = measure.measure_costs(
-        monitor, journal.backups, times, required_responses, disaster_began, restore_result.surviving_writes
+        monitor, journal.backups, times, required_responses, disaster_began_at, restore_result.surviving_writes
     )
     journal.findings += measure.find_missed_targets(measurements, deployment.context.drill.targets)
     return measurements
 
 
 def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *, during_disaster: bool) -> None:
-    """Record why the drill cannot continue: as a finding if the user's steps broke the swarm, else as a doubt."""
+    """Record why the drill cannot continue, as a doubt. Lost machines or a lost leader after a step are findings."""
     cluster, journal = context.cluster, context.journal
     doubt = message("the drill could not continue: {why}", why=summarize_error(problem))
     if during_disaster:  # the disaster failed, not the procedure
         journal.unknown_causes.append(doubt)
         return
-    step_runs = [run for run in context.step_runner.runs if run.phase != "prepare"]
+    step_runs = [run for run in context.step_runner.runs if run.phase != "prepare"]  # the procedure's steps
     # A machine is lost if a step's command broke the connection to it, and it is still unreachable.
     disconnecting_commands = {run.machine: run.step.run for run in step_runs if run.result.connection_lost}
     lost_machines = [name for name in disconnecting_commands if not _is_reachable(context.roles.all_machines, name)]
@@ -163,7 +163,7 @@ def find_unknown_causes(
     """Yield each cause of an unknown verdict: a lab or Docker failure, or a time target that cannot be decided."""
     failure_causes = {each.cause for each in without_warnings(findings)}
     if failure_causes or context.journal.unknown_causes or health.servers:  # `servers`: problems of the lab's servers
-        yield from find_culprit(failure_causes, health).explanation
+        yield from find_culprit(failure_causes, health).explanation  # the lab's or Docker's part in it, if any
     else:
         yield from measure.find_undecided_targets(measurements, context.drill.targets)
     if failure_causes == {Cause.TARGET_MISSED} and not _is_target_clearly_missed(context, measurements):
@@ -171,7 +171,7 @@ def find_unknown_causes(
 
 
 def _is_target_clearly_missed(context: DrillContext, measurements: Costs) -> bool:
-    """Whether a target such as the RTO is still missed after allowing for the probes' longest delay."""
+    """Whether the RTO or outage target is still missed after adding the longest delay in sending a probe request."""
     samples_by_probe = context.monitor.samples_until(time.time()).values()
     max_delay = max((each.delay_seconds for samples in samples_by_probe for each in samples), default=0.0)
     targets = context.drill.targets
@@ -194,10 +194,10 @@ def _read_health(
 
 def _archive_digests(backups: Sequence[TakenBackup]) -> Iterator[tuple[str, str]]:
     """Yield each machine's name and the SHA-256 of its archive in the last of the backups."""
-    copies = backups[-1].machine_backups if backups else {}
-    for name, copy in copies.items():
-        if copy.archive:
-            with copy.archive.open("rb") as archive:
+    backup_by_machine = backups[-1].machine_backups if backups else {}
+    for name, backup in backup_by_machine.items():
+        if backup.archive:
+            with backup.archive.open("rb") as archive:
                 yield name, hashlib.file_digest(archive, "sha256").hexdigest()
 
 
@@ -210,10 +210,11 @@ def _build_outcome(
 ) -> DrillOutcome:
     """Reach the verdict from the findings and doubts, and store it with its evidence and measurements."""
     context = deployment.context
-    journal, checkpoints = context.journal, context.journal.checkpoints
+    journal = context.journal
+    checkpoints = journal.checkpoints  # the observation and check results after each backup and after the restore
     unproven = [*find_unproven_data(checkpoints)]  # warnings on destroyed data whose restore could not be confirmed
-    findings = [*downgrade_disproved_findings(journal.findings, checkpoints), *find_unlisted_losses(checkpoints)]
-    findings += unproven
+    findings = [*downgrade_disproved_findings(journal.findings, checkpoints)]  # all findings, some downgraded
+    findings += [*find_unlisted_losses(checkpoints), *unproven]  # unlisted: data that drill.yaml does not mention
     health = _read_health(context, findings, engine_activity)
     doubts = [*journal.unknown_causes, *find_unknown_causes(context, findings, measurements, health)]
     if context.drill.strict and unproven and derive_verdict(findings) is DrillVerdict.RESTORES:
@@ -229,7 +230,7 @@ def _build_outcome(
         measured=measurements,
         phases=tuple(
             StoredPhase(span.what, round(span.began - times.began, 2), round(span.ended - times.began, 2))
-            for times in journal.recovery_times
+            for times in journal.recovery_times  # stored in seconds since the restore began
             for span in times.spans
         ),
         steps=tuple(

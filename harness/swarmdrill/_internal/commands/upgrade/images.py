@@ -20,21 +20,21 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.stacks.images import canonical_image, is_lab_registry, registry_of
 
 _API_GET = f"curl --silent --fail --max-time 30 --unix-socket {SOCKET} http://docker"
-# Prints [images, info, reloads, time], or nothing if the engine is silent or stopped (a request would start it).
-# swarmdrill-workload.service loads the built-in image at every boot and `systemctl restart docker`, so a listing never
-# shows its loss. Count the service's "Loaded image" lines instead: it logs one only if the image was missing.
+# Prints JSON [images, info, reloads, time]; nothing if the engine hangs or is stopped (a request would start it).
+# swarmdrill-workload.service loads the lab's built-in image at every boot and `systemctl restart docker`, so a listing
+# never shows its loss. Wait for that service, and count its "Loaded image" lines: it logs one only for a missing image.
 _LIST_IMAGES_SCRIPT = f"""systemctl is-active --quiet docker || exit 0
 for _ in $(seq 600); do systemctl list-jobs swarmdrill-workload.service | grep -q workload || break; sleep 0.1; done
 images=$({_API_GET}/images/json) && info=$({_API_GET}/info) || exit 0
 loads=$(journalctl --quiet --identifier=load-workload --since="@$since" | grep -c 'Loaded image')
 printf '[%s, %s, %s, "%s"]' "$images" "$info" "$loads" "$(date +%s.%6N)"
 """
-_LIST_SECONDS = 150
+_LIST_TIMEOUT_SECONDS = 150
 
 
 @dataclass(frozen=True)
 class NodeImages:
-    version: str
+    version: str  # of the engine that listed the images
     image_store: str  # `containerd`, or the name of the storage driver
     data_root: str
     names: frozenset[str]  # the tags, and the digests of images without a tag
@@ -50,23 +50,23 @@ class NodeImages:
 
 def read_images(machine: Machine, since: str = "0") -> NodeImages | None:
     """List a node's images; None if its engine does not answer. `since` is the previous `read_at`."""
-    output = machine.shell.quietly(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
+    output = machine.shell.quietly(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_TIMEOUT_SECONDS)
     if not output:
         return None
-    images, info, reload_count, now = json.loads(output)
+    images, info, reload_count, node_time = json.loads(output)
     names, all_digests = set[str](), set[str]()
     for image in images:
         tags = {each for each in image.get("RepoTags") or () if "<none>" not in each}
         digests = {each for each in image.get("RepoDigests") or () if "<none>" not in each}
         names |= tags or digests
         all_digests |= digests
-    store = info["Driver"]
+    store = info["Driver"]  # the storage driver or, with the containerd image store, the snapshotter
     if ["driver-type", "io.containerd.snapshotter.v1"] in (info.get("DriverStatus") or ()):
         store = "containerd" if store == "overlayfs" else f"containerd/{store}"
     version, _, _build = info["ServerVersion"].partition("+")
-    data_root = info["DockerRootDir"]
     was_reloaded = reload_count > 0
-    return NodeImages(version, store, data_root, frozenset(names), frozenset(all_digests), was_reloaded, read_at=now)
+    data_root = info["DockerRootDir"]
+    return NodeImages(version, store, data_root, frozenset(names), frozenset(all_digests), was_reloaded, node_time)
 
 
 @dataclass
@@ -78,7 +78,7 @@ class ImageTracker:
     missing: list[MissingImage] = field(default_factory=list)
     archives: Sequence[Path] = ()  # `docker save` files that `reload_lost_images` loads besides the drill's own images
     _last_listing: dict[str, NodeImages] = field(default_factory=dict)
-    # The images last seen in each location of each node. Switching back to a store shows them again.
+    # By (node, `location`), the images last seen there. They reappear if the engine switches back to that location.
     _images_by_location: dict[tuple[str, tuple[str, str]], frozenset[str]] = field(default_factory=dict)
     _nodes_with_new_engine: set[str] = field(default_factory=set)  # changed since the node's last listing
     _nodes_to_reload: set[str] = field(default_factory=set)  # they lost images, and wait for `reload_lost_images`
@@ -92,15 +92,15 @@ class ImageTracker:
 
         with trace.step("list the images on {machines:,}", machines=machines):
             listings = self.context.cluster.on_each(read, machines)
-        for name, now in listings.items():
-            if not now:
+        for name, current in listings.items():
+            if current is None:  # the engine did not answer
                 continue
-            before = self._last_listing.get(name)
-            if before and (lost := self._find_lost_images(name, before, now)):
-                self._record_missing(name, lost, _describe_cause(before, now), lost=True)
+            previous = self._last_listing.get(name)
+            if previous and (lost := self._find_lost_images(name, previous, current)):
+                self._record_missing(name, lost, _describe_cause(previous, current), lost=True)
                 self._nodes_to_reload.add(name)
-            self._last_listing[name] = now
-            self._images_by_location[name, now.location] = now.names
+            self._last_listing[name] = current
+            self._images_by_location[name, current.location] = current.names
             self._nodes_with_new_engine.discard(name)
 
     def note_engine_change(self, machines: Sequence[Machine]) -> None:
@@ -137,17 +137,17 @@ class ImageTracker:
         self._nodes_to_reload -= {each.name for each in nodes}
         self.refresh(nodes)
 
-    def _find_lost_images(self, node_name: str, before: NodeImages, now: NodeImages) -> frozenset[str]:
+    def _find_lost_images(self, node_name: str, previous: NodeImages, current: NodeImages) -> frozenset[str]:
         """Return the images that a node lost between two listings, including those that have already come back."""
         # The lab's built-in image is never absent from a listing, but a reload shows that it was lost.
-        lost = (before.names & {WORKLOAD_IMAGE}) if now.builtin_image_reloaded else frozenset()
-        has_changed_location = now.location != before.location
+        lost = (previous.names & {WORKLOAD_IMAGE}) if current.builtin_image_reloaded else frozenset()
+        has_changed_location = current.location != previous.location
         if has_changed_location or node_name in self._nodes_with_new_engine:
-            lost |= before.names - now.names - now.digests  # listed neither by tag nor by digest any more
+            lost |= previous.names - current.names - current.digests  # listed neither by tag nor by digest any more
         if has_changed_location:
-            # Swarm pulls as soon as the engine runs. So a pullable image counts as lost unless this location had it.
-            previously_there = self._images_by_location.get((node_name, now.location), frozenset())
-            lost |= set(filter(self._can_pull, before.names - previously_there))
+            # Swarm may have pulled a lost image again already. So count each pullable one that this location lacked.
+            previously_there = self._images_by_location.get((node_name, current.location), frozenset())
+            lost |= {image for image in previous.names - previously_there if self._can_pull(image)}
         return lost
 
     def _can_pull(self, image: str) -> bool:
@@ -161,25 +161,23 @@ class ImageTracker:
         self.missing += [each for each in entries if each not in self.missing]
 
 
-def _describe_cause(before: NodeImages, now: NodeImages) -> Message:
-    if before.version == now.version:
-        when = message("Images were lost in a restart of Docker {version}.", version=now.version)
+def _describe_cause(old: NodeImages, new: NodeImages) -> Message:
+    if old.version == new.version:
+        when = message("Images were lost in a restart of Docker {version}.", version=new.version)
     else:
-        old, new = before.version, now.version
-        when = message("Images were lost in the change from Docker {old} to {new}.", old=old, new=new)
-    if before.image_store != now.image_store:
-        old, new = before.image_store, now.image_store
-        why = message("Likely cause: the image store changed from {old} to {new}.", old=old, new=new)
-    elif before.data_root != now.data_root:
-        old, new = before.data_root, now.data_root
-        why = message("Likely cause: the data root changed from {old} to {new}.", old=old, new=new)
+        when = message("Images were lost in the change from Docker {old} to {new}.", old=old.version, new=new.version)
+    if old.image_store != new.image_store:
+        old_store, new_store = old.image_store, new.image_store
+        why = message("Likely cause: the image store changed from {old} to {new}.", old=old_store, new=new_store)
+    elif old.data_root != new.data_root:
+        why = message("Likely cause: the data root changed from {old} to {new}.", old=old.data_root, new=new.data_root)
     else:
         why = message("Likely cause: they were deleted, or this version cannot read them.")
     return message("{when} {why}", when=when, why=why)
 
 
 def _original_image_names(stacks: Mapping[str, ComposeFile]) -> Mapping[str, set[str]]:
-    """Map the placeholder images and local tags that the lab runs to the images that the stacks name."""
+    """Map each image that the lab runs to the stack files' images that it replaces, as a stub or under a local tag."""
     originals = defaultdict[str, set[str]](set)
     for stack in stacks.values():
         for key, service in (stack.adaptation.model or {}).get("services", {}).items():  # as the lab deploys them

@@ -2,6 +2,7 @@
 
 Two Docker bugs can leave an engine unable to create overlay networks (libnetwork#1765, moby#34864). "The workaround"
 for both stops Docker, removes its leftover interfaces and starts it again. A span is a phase's start and end time.
+Service discovery (DNS for tasks) works only once the engines have rejoined their gossip cluster to share addresses.
 """
 
 import time
@@ -28,8 +29,8 @@ from swarmdrill._internal.observe.recovery.rejections import (
     read_probe_task_errors,
 )
 
-# Gossip reaches every member within a second or two; the rest is margin for slow machines. It is not scaled, because it
-# must stay distinct from the 60 s rejoin interval, which is the same on any machine (observe.recovery.gossip).
+# Gossip reaches every member within a second or two; the rest is margin for slow machines. It is a fixed time,
+# since it must stay distinct from the 60 s rejoin interval, which is the same everywhere (observe.recovery.gossip).
 PROMPT_DISCOVERY_SECONDS = 10
 # An engine that has rejected tasks for this long because of leftover networks has never been seen to recover.
 STUCK_SECONDS = 60
@@ -94,7 +95,7 @@ class RestartTimer:
         self._start_commands: dict[str, tuple[float, float]] = {}
 
     def on_event(self, event: Event) -> None:
-        if isinstance(event, CommandFinished) and event.why in (STOP_REASON, START_REASON):
+        if isinstance(event, CommandFinished) and event.why in (STOP_REASON, START_REASON):  # `why` labels a command
             commands = self._stop_commands if event.why == STOP_REASON else self._start_commands
             commands[event.machine] = (event.at - event.duration, event.at)
 
@@ -135,7 +136,7 @@ class RestartTimer:
             yield Span(_STOP, stop_began, stop_ended, name)
             yield Span(_COPY, stop_ended, start_began, name)
         raft_started_at = self._find_event_time(machine, ElectionKind.START, now)
-        yield Span(_START, start_began, raft_started_at or start_ended, name)
+        yield Span(_START, start_began, raft_started_at or start_ended, name)  # a worker runs no Raft
 
     def _find_event_time(self, machine: Machine, kind: ElectionKind, now: float) -> float | None:
         """Return the time of the engine's last event of this kind, or None if there is none or its clock was moved."""
@@ -149,7 +150,7 @@ class RestartTimer:
 
 
 class Recovery:
-    """Times the phases of one recovery. It is a trace subscriber for engine stops and starts, and polls the rest.
+    """Times the phases of one recovery. Trace events (`__call__`) show the stops and starts; later phases are polled.
 
     A manager counts as started when its log shows Raft starting: systemctl returns only once there is a leader.
     Pass `managers_unlocked` if the restart unlocked auto-locked managers: only then is moby#34864 looked for.
@@ -166,7 +167,7 @@ class Recovery:
         self.cleaned_machines: tuple[Machine, ...] = ()  # those that needed the workaround for libnetwork#1765
         self.restarted_after_unlock: tuple[Machine, ...] = ()  # those that needed it for moby#34864
         self.spans: list[Span] = []  # a span without a machine applies to the whole swarm
-        self._gossip_time_text = message("an unknown time")
+        self._gossip_convergence_text = message("an unknown time")
         self._cluster, self._service = cluster, service
         self._restart_timer = RestartTimer(cluster)
         self._started_at = time.time()
@@ -208,7 +209,7 @@ class Recovery:
         unfinished = self.unfinished_phase
         if unfinished is None:
             return message("not looked at")
-        if unfinished.phase is RecoveryPhase.FOUND:
+        if unfinished.phase is RecoveryPhase.FOUND:  # discovery itself timed out, and not an earlier phase
             return unfinished.duration_text
         return message("not begun, {phase}: {time}", phase=unfinished.phase, time=unfinished.duration_text)
 
@@ -243,7 +244,7 @@ class Recovery:
             seconds=self.seconds,
             find=self.discovery_time_text,
             first=first_attempt,
-            met=self._gossip_time_text,
+            met=self._gossip_convergence_text,
         )
 
     def wait_until_served(self) -> None:
@@ -256,7 +257,7 @@ class Recovery:
             RecoveryPhase.ELECT: self._cluster.leader,  # waits until there is one
             RecoveryPhase.READY: self._cluster.wait_ready,
             RecoveryPhase.RUN: self._wait_running,
-            RecoveryPhase.FOUND: partial(self._service.wait_dns_exact, self._cluster),
+            RecoveryPhase.FOUND: partial(self._service.wait_dns_exact, self._cluster),  # DNS lists exactly the tasks
             RecoveryPhase.SERVED: partial(self._service.wait_reachable, self._cluster),
         }
         try:
@@ -321,31 +322,26 @@ class Recovery:
         return _without_duplicates(*with_stale_interface, *with_inactive_swarm)
 
     def _record_gossip_joins(self) -> None:
-        """Record when nodes joined the gossip cluster, which explains the delay of service discovery.
-
-        Skipped while the scenario has moved the clocks, because the logs' times are then useless.
-        """
+        """Record when nodes joined the gossip cluster, which explains the delay of service discovery."""
         if any(InjectedFault.CLOCK in machine.taken for machine in self._cluster.machines):
-            return
+            return  # the scenario has moved the clocks, so the logs' times are useless
         joins = parse_gossip_joins(self._cluster, self._restart_timer.log_mark.read_all())
         lines = [join.describe(self._started_at) for join in joins]
         trace.observe(message("when nodes joined the gossip cluster"), message("{lines:lines}", lines=lines))
         if joins:
-            self._gossip_time_text = message("{seconds:.1f} s", seconds=joins[-1].time - self._started_at)
+            self._gossip_convergence_text = message("{seconds:.1f} s", seconds=joins[-1].time - self._started_at)
 
     @property
     def _last_phase_ended_at(self) -> float:
         return max((span.ended for span in self.spans if not span.machine), default=self._started_at)
 
     def _record_phase(self, phase: RecoveryPhase, success: ProbeSuccess | None) -> None:
-        """Record a span from the end of the previous phase until now, and one for each machine in `success`.
-
-        The election's end comes from the logs instead, because it can precede the end of the backup or restore itself.
-        """
+        """Record a span from the end of the previous phase until now, and one for each machine in `success`."""
         began = self._last_phase_ended_at
         what = as_message(phase)
-        if success:
+        if success:  # `passing_since` says, by machine, since when its check has passed
             self.spans += [Span(what, began, max(since, began), name) for name, since in success.passing_since.items()]
+        # The election's end comes from the logs, because it can precede the end of the backup or restore itself.
         ended = self._restart_timer.elected_at(time.time()) if phase is RecoveryPhase.ELECT else time.time()
         self.spans.append(Span(what, began, max(ended, began)))
 
@@ -378,7 +374,7 @@ def record_stale_interface_verdict(recovery: Recovery) -> None:
     expect(
         ("libnetwork#1765",),
         message("Docker cannot recreate the service's network because the interface already exists"),
-        holds=bool(recovery.cleaned_machines) if recovery.is_ready else None,
+        holds=bool(recovery.cleaned_machines) if recovery.is_ready else None,  # None: the trial is inconclusive
         observed=recovery.describe(),
     )
 
@@ -386,8 +382,8 @@ def record_stale_interface_verdict(recovery: Recovery) -> None:
 def expect_served(claims: tuple[str, ...], recovery: Recovery) -> None:
     """Record whether the service answers again, and whether it needed a workaround (`record_stale_interface_verdict`).
 
-    Without claims, the verdict is on an assumption of the scenario. Raises ClaimRefuted for an unexpected negative
-    verdict, and LabBroken if the lab is unhealthy.
+    `claims` are the ids of the statements about Docker that this tests; without any, it tests a scenario's assumption.
+    Raises ClaimRefuted for an unexpected negative verdict, and LabBroken if the lab is unhealthy.
     """
     what = message("eventually every node resolves and reaches each task of the service")
     with sharing_health_check():

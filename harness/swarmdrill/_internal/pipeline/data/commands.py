@@ -1,7 +1,8 @@
 """Run a drill's data steps, custom disaster steps and queries. They may reveal data, so no text or output is recorded.
 
 A query is a command in a service's container whose output must survive a restore. A store is a volume or bind mount.
-`declared` is the `data:` section of drill.yaml, with the services and stores that it names.
+`declared` is the `data:` section of drill.yaml, with the services and stores that it names. Its `seed` steps create the
+initial data, and its `change` steps modify it before each backup. The baseline is the query results before a backup.
 A stand-in service runs a stub in place of its own image, so its steps and queries are skipped.
 """
 
@@ -32,7 +33,8 @@ from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.request.drill_file import DataStep
 from swarmdrill._internal.pipeline.stacks.resolved import KeyPath
 
-_READY_SECONDS, _QUERY_SECONDS = 30, 300
+_STEADY_SECONDS = 30  # the time allowed for a query's output to become steady
+_QUERY_TIMEOUT_SECONDS = 300
 _STDERR_FILE = "/run/swarmdrill-query-errors"
 _BLANK_CHECKSUMS = {hashlib.sha256(each).hexdigest() for each in (b"", b"\n")}
 
@@ -53,24 +55,24 @@ def run_private_steps(
 ) -> None:
     """Run the data or disaster steps at `key_path` in drill.yaml, unrecorded. Raises UsageProblem if one fails."""
     variables = {**servers.step_variables(declared.drill.drill), "BACKUP": str(backup_number)}
+    phase = str(key_path[1]) if key_path[0] == "data" else "disaster"  # "seed", "change" or "disaster"
     for number, step in enumerate(steps):
         command, machines = step.run, step.on
         if step.service:  # run the step in one of the service's containers, through `docker exec`
             service = min(declared.resolve_services(step.service))  # the preflight check allows only one match
             if service in declared.stand_in_services:
                 continue
-            tasks = [each for each in _all_containers(roles.cluster) if each.service == service]
-            if not tasks:
+            task = next((each for each in _all_containers(roles.cluster) if each.service == service), None)
+            if task is None:
                 require_healthy_lab(roles.cluster)  # raises LabBroken if the lab, not the drill, is to blame
                 text = message("{service} has no running task", service=service)
                 raise declared.drill.file.error_at((*key_path, number), text)
-            machines = tasks[0].machine
+            machines = task.machine
             options = [f"--env={name}" for name in variables]
-            command = shlex.join(["docker", "exec", "--interactive", *options, tasks[0].id, "sh", "-c", command])
-        name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))
+            command = shlex.join(["docker", "exec", "--interactive", *options, task.id, "sh", "-c", command])
+        name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))  # such as `data.seed.0`
         resolved_step = step.model_copy(update={"run": command, "on": machines, "name": name})
         with trace.hiding_command_output():
-            phase = str(key_path[1]) if key_path[0] == "data" else "disaster"  # "seed", "change" or "disaster"
             runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
         if not all(each.succeeded for each in runs):
             require_healthy_lab(roles.cluster)
@@ -112,18 +114,18 @@ def _wait_for_steady_results(
         latest_results.clear()
         problems = []
         for key, result, _stderr in first_runs:
-            if problem := _why_unusable(result, second_results.get(key)):
+            if problem := _why_unusable(result, repeated=second_results.get(key)):
                 problems.append(problem)
             text = message("Before the backup on {machine}: {why}", machine=result.machine, why=problem)
             latest_results[key] = replace(result, problem=text if problem else "")
         return NotYet(join_messages(dict.fromkeys(problems))) if problems else Done(None)
 
     try:
-        cluster.wait(message("the query works before the backup"), run_twice_and_compare, seconds=_READY_SECONDS)
+        cluster.wait(message("the query works before the backup"), run_twice_and_compare, seconds=_STEADY_SECONDS)
     except ConditionNotMet as problem:
         require_healthy_lab(cluster, reasons=[timeout_finding(summarize_error(problem))])
         if all(each.problem for each in latest_results.values()):  # one steady task would be enough
-            text = message("{problems:;}", problems=[summarize_error(problem), *error_outputs[-1:]])
+            text = message("{problems:;}", problems=[summarize_error(problem), *error_outputs[-1:]])  # the last, if any
             raise declared.drill.file.error_at(("data", "queries", query_index), text) from None
     return latest_results
 
@@ -132,7 +134,7 @@ def _why_unusable(result: QueryResult, repeated: QueryResult | None) -> Message:
     """Return why `result` cannot be a baseline, or NO_MESSAGE. `repeated` is the result of a second run."""
     if result.status is None:
         return message("{service} has no running task", service=result.service)
-    if result.status:
+    if result.status != 0:
         return message("it exits with code {status}", status=result.status)
     if not result.digest:
         return message("it prints nothing; add data with data.seed")
@@ -150,7 +152,7 @@ def _run_query(
     """Yield a query's result for each task of its service, or a single result if no task runs or any one will do."""
     query = declared.data.queries[index]
     service = min(declared.resolve_services(query.service))  # the preflight check allows only one match
-    # In the two single-result cases no task mounts the store, so take its name from the query's `volume` option.
+    # Until a task's mounts show the queried store, take its name from the query's `volume` option.
     volume_names = declared.stores_for_query(query)
     existing_names = [each.name for each in stores if matches_any_name(each, volume_names)]
     default_store = min(existing_names or volume_names, default="")
@@ -163,10 +165,8 @@ def _run_query(
         yield _QueryRun(blank_result.query, blank_result, stderr="")
     elif query.volume is not None and not any(stores_by_place.values()):
         # No task mounts the query's volume, so the query must ask another service for the data. Any task can do that.
-        task = next(iter(task_by_place.values()))
-        status, digest, stderr = _exec_in_container(cluster, task, query.exec)
-        result = replace(blank_result, machine=task.machine, slot=ANY_SLOT, status=status, digest=digest)
-        yield _QueryRun(result.query, result, stderr)
+        any_task = next(iter(task_by_place.values()))
+        yield _exec_query(cluster, any_task, query.exec, replace(blank_result, slot=ANY_SLOT))
     else:
         yield from _run_in_each_task(cluster, query.exec, blank_result, task_by_place, stores_by_place)
 
@@ -179,34 +179,35 @@ def _run_in_each_task(
     stores_by_place: Mapping[str, Sequence[Store]],
 ) -> Iterator[_QueryRun]:
     """Fill in `blank_result` for each task. Tasks with the same stores on one machine share one execution."""
-    output_by_location: dict[object, tuple[int, str, str]] = {}
+    run_by_location: dict[object, _QueryRun] = {}
     for place, task in sorted(task_by_place.items()):
         store_names = tuple(each.name for each in stores_by_place[place])
         location = (task.machine, store_names or task.id)  # without a store, the data is in the container itself
-        if location not in output_by_location:
-            output_by_location[location] = _exec_in_container(cluster, task, command)
-        status, digest, stderr = output_by_location[location]
-        result = replace(blank_result, machine=task.machine, slot=task.slot, status=status, digest=digest)
-        store = store_names[0] if len(store_names) == 1 else ""  # of several, any one may hold the queried data
-        result = replace(result, store=store, candidates=() if store else store_names)
-        yield _QueryRun(result.query if len(task_by_place) == 1 else f"{result.query}@{place}", result, stderr)
+        if location not in run_by_location:
+            run_by_location[location] = _exec_query(cluster, task, command, blank_result)
+        key, result, stderr = run_by_location[location]
+        only_store = store_names[0] if len(store_names) == 1 else ""  # of several, any one may hold the queried data
+        result = replace(result, slot=task.slot, store=only_store, candidates=() if only_store else store_names)
+        yield _QueryRun(key if len(task_by_place) == 1 else f"{key}@{place}", result, stderr)
 
 
-def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -> tuple[int, str, str]:
-    """Return a command's exit code in a container, the HMAC of its output (empty if blank), and its first errors."""
+def _exec_query(cluster: Cluster, task: RunningContainer, command: str, blank_result: QueryResult) -> _QueryRun:
+    """Run a query in a task. Fill in `blank_result` with the machine, the exit code and the HMAC of any output."""
     machine = cluster.machine(task.machine)
-    # The command is read from stdin (`$(cat)`), and only a checksum of its output leaves the machine.
+    # `typed` runs `docker LINE` in a shell. The command comes from stdin, and only a checksum leaves the machine.
     line = f'exec {task.id} sh -c "$(cat)" 2>{_STDERR_FILE} | sha256sum; echo "${{PIPESTATUS[0]}}"'
     with trace.hiding_command_output():
-        reply = machine.engine.typed(line, why=message("read the data"), timeout=_QUERY_SECONDS, stdin=command)
-        checksum, _file_name, status = reply.stdout.split()
-        error = machine.shell.quietly(f"head --bytes=300 {_STDERR_FILE}").strip() if int(status) else ""
-    return int(status), "" if checksum in _BLANK_CHECKSUMS else hmac_digest(checksum), error
+        reply = machine.engine.typed(line, why=message("read the data"), timeout=_QUERY_TIMEOUT_SECONDS, stdin=command)
+        checksum, _file_name, exit_code = reply.stdout.split()
+        stderr = machine.shell.quietly(f"head --bytes=300 {_STDERR_FILE}").strip() if int(exit_code) != 0 else ""
+    digest = "" if checksum in _BLANK_CHECKSUMS else hmac_digest(checksum)
+    result = replace(blank_result, machine=task.machine, status=int(exit_code), digest=digest)
+    return _QueryRun(result.query, result, stderr)
 
 
 def _all_containers(cluster: Cluster) -> list[RunningContainer]:
     containers = []
     for machine in cluster.machines:
-        with suppress(DaemonError):  # `check_engines` reports it
+        with suppress(DaemonError):  # a separate check, `check_engines`, reports a failed engine
             containers += running_containers(machine)
     return containers

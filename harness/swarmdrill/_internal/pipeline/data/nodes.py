@@ -33,7 +33,7 @@ from swarmdrill._internal.pipeline.data.manifests import summarize_manifest
 READ_SECONDS = 1800
 _KILL_SECONDS = 30
 CHECKSUM_CACHE = "/var/lib/swarmdrill/checksums"
-# The statuses that are not errors. `unmounted` means that a task still uses a directory that has since been replaced.
+# The statuses of the script `volume-files` that are not errors. `unmounted`: a task uses a directory that was replaced.
 _OK_STATUSES = ("ok", "absent", "unmounted")
 
 
@@ -51,7 +51,7 @@ class Scan:
 class _ContainerDetails(NamedTuple):
     created_at: float = math.inf
     started_at: float = math.inf
-    pid: int = 0
+    pid: int = 0  # the defaults stand for a container that ended before it could be inspected
 
 
 @dataclass(frozen=True)
@@ -79,9 +79,10 @@ class Scanner:
         tasks = [each for each in _list_task_containers(machine) if each.service in self.services]
         uninspected_ids = [each.id for each in tasks if each.id not in self._details_by_container]
         self._details_by_container.update(_inspect_containers(machine, uninspected_ids))
-        paths = _store_paths(machine, self.stores, tasks)
+        paths = _store_paths(machine, self.stores, tasks)  # this and the next two are by store
         users = {store: [each for each in tasks if each.mount_of(store)] for store in paths}
         owner_ids = {store: _find_owner_ids(store, store_users) for store, store_users in users.items()}
+        # One run of the script writes the markers, and lists the files of all stores whose files are compared.
         marked_stores = () if stores_to_mark is None else _select_stores_to_mark(users, stores_to_mark)
         markers = {paths[store]: f"{uuid4()}\n" for store in marked_stores}
         pids = {paths[store]: [self._details_of(id_).pid for id_ in owner_ids[store]] for store in paths}
@@ -96,7 +97,7 @@ class Scanner:
                 manifest=None if copy.error else manifest,
                 tasks_created_at=min((self._details_of(each.id).created_at for each in users[store]), default=math.inf),
                 owner_ids=frozenset(owner_ids[store]),
-                started_at=min((self._details_of(each).started_at for each in owner_ids[store]), default=math.inf),
+                started_at=min((self._details_of(id_).started_at for id_ in owner_ids[store]), default=math.inf),
             )
 
     def _details_of(self, container: str) -> _ContainerDetails:
@@ -104,15 +105,14 @@ class Scanner:
 
     def find_layer_data_directories(self, machine: Machine, scan: Scan) -> list[str]:
         """Return where the copy's owners keep data in their containers' writable layers. Raises LabBroken."""
-        pids = {id_: self._details_of(id_).pid for id_ in scan.owner_ids}
-        paths = (containers.data_directory_in_layer(machine, id_, pid) for id_, pid in pids.items())
-        return sorted({*filter(None, paths)})
+        paths = (containers.data_directory_in_layer(machine, id_, self._details_of(id_).pid) for id_ in scan.owner_ids)
+        return sorted({path for path in paths if path})
 
     def wipe(self, machine: Machine, stores: Sequence[Store], clock: Clock) -> list[str]:
         """Empty the stores and kill the tasks that mount them. Return the stores that could not be emptied."""
         why = message("the disaster")
         running = _list_task_containers(machine)
-        user_ids = [each.id for each in running if any(map(each.mount_of, stores))]
+        user_ids = [task.id for task in running if any(task.mount_of(store) for store in stores)]
         paths = _store_paths(machine, stores, running)
         # Pause the tasks so that they cannot write their data back. Ignore errors: a task may just have ended.
         if user_ids:
@@ -142,10 +142,10 @@ def run_volume_files_script(
     """
     program = (files("swarmdrill._internal.pipeline") / "on_machines" / "volume-files").read_text(encoding="utf-8")
     request = {"paths": paths, "ignore": ignore_patterns, "markers": markers or {}, "wipe": wipe, "pids": pids or {}}
-    request |= {"marker": MARKER_FILE, "cache": CHECKSUM_CACHE}
+    request |= {"marker": MARKER_FILE, "cache": CHECKSUM_CACHE}  # the script reads this request from stdin
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     output = directory / machine.name
-    results: list[tuple[str, Path]] = []
+    results: list[tuple[str, Path]] = []  # a status and a manifest for each path, in the order of `paths`
     try:
         command = f"python3 -ISc {shlex.quote(program)}"
         machine.shell.stream(command, stdin=json.dumps(request), stdout=output, timeout=READ_SECONDS)
@@ -156,7 +156,7 @@ def run_volume_files_script(
         for is_status, group in groupby(lines, key=lambda line: line.startswith("#")):
             if is_status:  # several in a row if a manifest is empty; each manifest gets a random file name
                 results += [(line[1:].strip(), directory / uuid4().hex) for line in group]
-            else:
+            else:  # the manifest that belongs to the last status line
                 _, manifest_path = results[-1]
                 with manifest_path.open("w", encoding="ascii") as manifest:
                     manifest.writelines(group)
@@ -180,7 +180,7 @@ def _wait_for_killed_containers(machine: Machine, container_ids: Collection[str]
 
 
 def _describe_copy(machine: Machine, store: Store, users: Sequence[RunningContainer], status: str) -> NodeCopy:
-    anonymous_mount = users[0].mount_of(store) if store.is_anonymous else None
+    anonymous_mount = users[0].mount_of(store) if store.is_anonymous else None  # scanned only where it has a user
     return NodeCopy(
         store=store.name,
         machine=machine.name,
@@ -234,12 +234,13 @@ def _inspect_containers(machine: Machine, container_ids: Sequence[str]) -> dict[
 
 def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cluster: Cluster) -> tuple[NodeCopy, ...]:
     """Describe the copies that the next backup must save. For an empty copy, note where else its service writes."""
-    summaries = {scan.manifest: summarize_manifest(scan.manifest) for _, scan in scans}
+    summaries = {scan.manifest: summarize_manifest(scan.manifest) for _, scan in scans}  # file count and write times
 
     def is_written_since_start(scan: Scan) -> bool:
         return summaries[scan.manifest].last_write_at >= scan.started_at
 
     def find_other_data_locations(empty_scan: Scan) -> Iterator[str]:
+        """Yield the volumes and container directories in which the owners of an empty copy do keep data."""
         for store, scan in scans:
             # Skip the stores that drill.yaml lists itself: data is expected there, so it suggests no wrong mount.
             is_unexpected_place = store.kind == "volume" and (store.inside or not store.is_listed)
@@ -254,7 +255,7 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
         if not scan.manifest:  # its files were not read
             return scan.copy
         gets_marker = store.policy == "files" and not store.inside
-        if store.is_anonymous and not gets_marker:
+        if store.is_anonymous and not gets_marker:  # note whether it has more than the image's own files
             return replace(scan.copy, written=is_written_since_start(scan))
         if store.policy == "files" and not summaries[scan.manifest].file_count:  # the service may write elsewhere
             return replace(scan.copy, elsewhere=tuple(find_other_data_locations(scan)))

@@ -1,8 +1,8 @@
 """Follow the data in volumes and bind mounts (stores) from each backup through the disaster to the restore.
 
-- A copy is the live store on one node, not a backup of it. A scan lists a copy's files in a manifest.
-- The originals are the copies that the last backup should have saved.
-- A marker is a file with random content, which the drill adds to each original before a backup.
+- A copy is the live store on one node, not a backup of it. A scan lists its files in a manifest file.
+- The originals are the copies that the last backup should have saved. The baseline describes them at that time.
+- A marker is a file with random content, added to each original before a backup, to show which one was restored.
 - A query is a command from `data.queries` in drill.yaml, whose output must survive the restore.
 - A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
 """
@@ -49,13 +49,13 @@ class DataTracker:
         self.lost_images = frozenset[str]()  # set by a disaster that destroys images
         self._declared = declared
         self._scanner = Scanner((), (), declared.data.ignore, directory)  # `start` adds the stores and services
-        self._references: dict[_Place, ReferenceManifests] = {}  # each original's manifests from earlier scans
+        self._original_manifests: dict[_Place, ReferenceManifests] = {}  # from earlier scans
         self._latest_scans: Mapping[_Place, Scan] = {}
-        self._wiped: set[_Place] = set()
+        self._wiped_places: set[_Place] = set()
         self._has_data_to_check = False  # any store or query
         self._has_run_custom_disaster = False
         self.is_damaged = False  # set by `before_restore` if data was lost
-        self._unseeded_results: Mapping[str, QueryResult] | None = None  # before the drill wrote data, if it writes any
+        self._unseeded_results: Mapping[str, QueryResult] | None = None  # the queries' output before `seed` wrote data
         self._containers_before_restore = frozenset[str]()  # the ids of those that used a store when the restore began
 
     def seed(self, roles: MachineRoles) -> None:
@@ -75,9 +75,9 @@ class DataTracker:
         # Only long-running services count as users of a store: a short-lived task may run on any node at any time.
         services = observation.services or {}
         long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
-        stores = [each for each in self.baseline.stores if each.compares_files or each.policy == "query"]
-        self._scanner = replace(self._scanner, stores=stores, services=long_running)
-        self._has_data_to_check = bool(stores or self._declared.data.queries)
+        checked_stores = [each for each in self.baseline.stores if each.compares_files or each.policy == "query"]
+        self._scanner = replace(self._scanner, stores=checked_stores, services=long_running)
+        self._has_data_to_check = bool(checked_stores or self._declared.data.queries)
 
     def fork(self, expected_from: "DataTracker | None" = None) -> "DataTracker":
         """Return an independent tracker, so that an earlier backup can be restored after later ones were made.
@@ -90,7 +90,8 @@ class DataTracker:
         forked = copying.copy(self)
         forked.baseline = source.baseline
         forked._scanner = replace(self._scanner, manifest_directory=directory)
-        forked._references = {place: each.linked_into(directory) for place, each in source._references.items()}
+        manifests = source._original_manifests  # hard-linked, because a scan deletes outdated manifests
+        forked._original_manifests = {place: each.linked_into(directory) for place, each in manifests.items()}
         return forked
 
     def stop(self) -> None:
@@ -100,11 +101,8 @@ class DataTracker:
         self._has_data_to_check = False
 
     def before_backup(self, roles: MachineRoles, backup_number: int, *, is_healthy: bool) -> None:
-        """Add a marker file to each original, and record its files.
-
-        If the swarm `is_healthy`, first run the `data.change` steps and record the queries' output.
-        """
-        if is_healthy:
+        """Add a marker file to each original, and record its files and, if the swarm `is_healthy`, the queries."""
+        if is_healthy:  # the `data.change` steps make each backup's data differ from the previous one's
             commands.run_steps(self._declared, "change", roles, backup_number)
         if not self._has_data_to_check:
             return
@@ -112,23 +110,25 @@ class DataTracker:
             if is_healthy:
                 queries = commands.record_baseline_queries(self._declared, roles.cluster, self.baseline.stores)
                 self.baseline = replace(self.baseline, queries=queries, earlier=self.baseline.queries)
-            store_by_place = self._mark_originals(roles.cluster)
-            scans = {place: self._latest_scans[place] for place in store_by_place if place in self._latest_scans}
-            store_scans = [(store_by_place[place], scan) for place, scan in scans.items()]
-            originals = describe_originals(store_scans, self._scanner, roles.cluster)
-        previous = {place: each.before_last_backup for place, each in self._references.items()}
-        manifests = {place: scan.manifest for place, scan in scans.items() if scan.manifest}
-        self._references = {place: ReferenceManifests(each, previous.get(place)) for place, each in manifests.items()}
+            scans = self._mark_and_scan_originals(roles.cluster)
+            originals = describe_originals(list(scans.values()), self._scanner, roles.cluster)
+        # The manifest from the previous backup shows later whether a restore brought back outdated files.
+        previous = {place: each.before_last_backup for place, each in self._original_manifests.items()}
+        self._original_manifests = {
+            place: ReferenceManifests(before_last_backup=scan.manifest, before_previous_backup=previous.get(place))
+            for place, (_store, scan) in scans.items()
+            if scan.manifest
+        }
         self.baseline = replace(self.baseline, originals=originals)
 
-    def _mark_originals(self, cluster: Cluster) -> dict[_Place, Store]:
-        """Add the markers, and return each original's store. One scan finds the originals; a second marks the rest."""
-        self._scan(cluster, also_mark=())  # unlike None, () adds markers, but only to the copies that a task mounts
-        store_by_place = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
-        unmounted = [place for place in store_by_place if not self._latest_scans[place].copy.services]
-        if any(store_by_place[each].policy == "files" for each in unmounted):
+    def _mark_and_scan_originals(self, cluster: Cluster) -> dict[_Place, tuple[Store, Scan]]:
+        """Add the markers, and return each original's store and scan."""
+        self._scan(cluster, also_mark=())  # marks only the copies that a task mounts, and reveals the other originals
+        stores = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
+        unmounted = [place for place in stores if not self._latest_scans[place].copy.services]
+        if any(stores[place].policy == "files" for place in unmounted):  # these originals have no marker yet
             self._scan(cluster, also_mark=unmounted)
-        return store_by_place
+        return {place: (stores[place], self._latest_scans[place]) for place in stores if place in self._latest_scans}
 
     def after_backup(self) -> None:
         """Keep each original's latest manifest, to recognise the files that changed after the baseline was taken."""
@@ -138,23 +138,23 @@ class DataTracker:
 
     def wipe(self, cluster: Cluster) -> None:
         """Empty every local volume, and the bind mounts listed under `data:`. Raises LabBroken."""
-        local = (each for each in self.baseline.stores if not each.unsupported)
-        stores = [each for each in local if each.kind == "volume" or each.is_listed]
+        supported_stores = (each for each in self.baseline.stores if not each.unsupported)
+        stores = [each for each in supported_stores if each.kind == "volume" or each.is_listed]
         with trace.hiding_command_output():
             not_wiped = cluster.on_each(lambda each: self._scanner.wipe(each, stores, cluster.clock), cluster.machines)
         names = sorted({name for names_on_node in not_wiped.values() for name in names_on_node})
         if names:
             raise LabBroken(message("These volumes could not be emptied: {names:,}", names=names))
-        self._wiped = {(store.name, machine.name) for store in stores for machine in cluster.machines}
+        self._wiped_places = {(store.name, machine.name) for store in stores for machine in cluster.machines}
 
     def damage(self, roles: MachineRoles, name: str) -> None:
         """Run the custom disaster `name` on the machines. Raises UsageProblem if a step fails."""
-        drill = self._declared.drill.drill
+        drill = self._declared.drill.drill  # the content of drill.yaml
         with _private_read_step():
             self._scan(roles.cluster)
-        self.after_backup()  # keep this last scan of the intact data too
+        self.after_backup()  # keeps the manifests of this scan, the last one of the intact data
         self._has_run_custom_disaster = True
-        key_path = "disasters", drill.disaster_names.index(CustomName(name))
+        key_path = "disasters", drill.disaster_names.index(CustomName(name))  # its place in drill.yaml, for errors
         commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, roles, _LAST_BACKUP_NUMBER)
 
     def listed_paths(self) -> list[str]:
@@ -162,7 +162,7 @@ class DataTracker:
         return [each.path for each in self.baseline.stores if each.is_listed and each.path]
 
     def before_restore(self, roles: MachineRoles) -> DataBaseline:
-        """Assess the damage. Return the baseline, with the copies and queries flagged that cannot prove a restore."""
+        """Assess the damage. Return the baseline, flagging what cannot prove a restore as `survived` or `trivial`."""
         results: Mapping[str, QueryResult] = {}
         if self._has_data_to_check:
             with _private_read_step():
@@ -170,31 +170,30 @@ class DataTracker:
                 results = commands.run_queries(self._declared, roles.cluster, self.baseline.stores)
         scans = self._latest_scans.values()
         self._containers_before_restore = frozenset(id_ for scan in scans for id_ in scan.owner_ids)
-        old_name_by_new = {new: old for new, (old, _address) in roles.predecessors.items()}  # of replaced machines
-        # Pair each baseline query with its current result, even if its task has moved to another machine.
+        # Pair each baseline query with its current result, even if its task has moved to a replacement machine.
+        old_name_by_new = {new: old for new, (old, _address) in roles.predecessors.items()}
         baseline = Baseline(Observation({}), former=old_name_by_new, data=self.baseline)
         current = {key: find_counterpart(key, results, baseline) for key in self.baseline.queries}
-        usable = {key: old for key, old in self.baseline.queries.items() if not old.problem and current[key]}
-        changed_queries = [old for key, old in usable.items() if not matches_baseline(old, current[key])]
-        survived: dict[str, tuple[str, ...]] = {}  # by store, the machines whose original is still in place
+        comparable = {key: old for key, old in self.baseline.queries.items() if not old.problem and current[key]}
+        changed_queries = [old for key, old in comparable.items() if not matches_baseline(old, current[key])]
+        surviving_machines: dict[str, tuple[str, ...]] = {}  # by store, the machines whose original is still in place
         for store in self._scanner.stores:
-            copies = self.baseline.original_copies(store)
-            survivors = [each for each in copies if self._copy_survived(store, each, roles, changed_queries)]
+            originals = self.baseline.original_copies(store)
+            survivors = [each for each in originals if self._assess_survival(store, each, roles, changed_queries)]
             if survivors:
-                survived[store.name] = tuple(each.machine for each in survivors)
-        data = replace(self.baseline, survived=survived, lost_images=tuple(sorted(self.lost_images)))
-        has_lost_files = any(map(data.destroyed_copies, data.stores))
-        self.is_damaged = has_lost_files or bool(changed_queries)
+                surviving_machines[store.name] = tuple(each.machine for each in survivors)
+        assessed = replace(self.baseline, survived=surviving_machines, lost_images=tuple(sorted(self.lost_images)))
+        self.is_damaged = any(assessed.destroyed_copies(store) for store in assessed.stores) or bool(changed_queries)
         queries = {
-            key: replace(old, trivial=_is_trivial_query(key, current[key], data, self._unseeded_results))
-            for key, old in data.queries.items()
+            key: replace(old, trivial=_is_trivial_query(key, current[key], assessed, self._unseeded_results))
+            for key, old in assessed.queries.items()
         }
-        return replace(data, queries=queries)
+        return replace(assessed, queries=queries)
 
-    def _copy_survived(
+    def _assess_survival(
         self, store: Store, original: NodeCopy, roles: MachineRoles, changed_queries: Collection[QueryResult]
     ) -> bool:
-        """Whether a copy is in place before the restore, because the disaster spared it or the lab put it back.
+        """Return whether a copy is in place before the restore, because the disaster spared it or the lab put it back.
 
         Also keep the latest manifest of a spared or damaged copy, for the comparison after the restore.
         """
@@ -203,27 +202,27 @@ class DataTracker:
         current_machine = new_name_by_old.get(original.machine, original.machine)
         if store.is_anonymous and not self._is_same_volume(original):
             return False
-        if current_machine in roles.replacement_names or place in self._wiped:  # the disaster destroyed the copy
+        if current_machine in roles.replacement_names or place in self._wiped_places:  # the disaster destroyed the copy
             return self._is_supplied_by_lab(store, original.machine, current_machine)
         if self._has_run_custom_disaster and self._is_copy_damaged(store, original.machine, changed_queries):
-            if place in self._references:
+            if place in self._original_manifests:
                 manifest = self._latest_scans[place].manifest
-                self._references[place] = replace(self._references[place], after_damage=manifest)
+                self._original_manifests[place] = replace(self._original_manifests[place], after_damage=manifest)
             return False
         self._add_later_manifest(place)
         return True
 
     def _is_copy_damaged(self, store: Store, machine: str, changed_queries: Collection[QueryResult]) -> bool:
         """Whether a custom disaster changed the copy's files, or the output of a query that may read it."""
-        # Writes after `tasks_created_at` count as the application's. Infinity excuses only files already changing.
+        # Writes after `tasks_created_at` are excused as the application's, so infinity makes the disaster's count.
         scan = replace(self._latest_scans[store.name, machine], tasks_created_at=math.inf)
-        file_groups = self._compare_copy(scan).files.get(machine, ())  # the files by condition, such as absent
+        file_groups = self._compare_copy(scan).files.get(machine, ())  # files that were changing anyway are excused
         has_changed_query = any(_may_read_copy(query, store, machine) for query in changed_queries)
         return has_changed_query or any(map(damage_kind, file_groups))
 
     def create_reader(self, cluster: Cluster) -> Callable[[Observation], DataState]:
         """Return the function that reads the data while the drill waits for the swarm to recover."""
-        # A cache of the last result, if it showed no damage. The key is the ids of the tasks that were running then.
+        # At most one entry: the last result, if it showed no damage, under the ids of the tasks that were running then.
         undamaged_cache: dict[frozenset[str], DataState] = {}
 
         def read(observation: Observation) -> DataState:
@@ -232,7 +231,7 @@ class DataTracker:
             if observation.discovery and task_ids in undamaged_cache:  # `discovery` is the error, if any
                 return undamaged_cache[task_ids]
             state = self._read(cluster)
-            baseline = Baseline(observation, data=replace(self.baseline, survived={}))  # check every copy
+            baseline = Baseline(observation, data=replace(self.baseline, survived={}))  # as if every copy was destroyed
             current = replace(observation, data=state)
             results = [each for store in self._scanner.stores for each in compare_store(store, baseline, current)]
             results += compare_queries(None, baseline, current)
@@ -261,7 +260,7 @@ class DataTracker:
         if not self._scanner.stores:
             return
         needed = set[Path | None]()
-        for each in self._references.values():
+        for each in self._original_manifests.values():
             needed |= {each.before_last_backup, each.before_previous_backup, each.after_damage, *each.later_scans}
         for path in {*self._scanner.manifest_directory.glob("*")} - needed:
             path.unlink()
@@ -275,9 +274,9 @@ class DataTracker:
 
     def _compare_copy(self, scan: Scan) -> NodeCopy:
         """Compare a scanned copy with each original. Set `late` if its data arrived after its tasks had started."""
-        files = {
-            node: compare(reference, scan.manifest, scan.tasks_created_at)
-            for (store, node), reference in self._references.items()
+        files = {  # by the node of the original, because a restore may move the data to any node
+            node: compare(manifests, scan.manifest, scan.tasks_created_at)
+            for (store, node), manifests in self._original_manifests.items()
             if store == scan.copy.store and scan.manifest
         }
         # Either a container that uses the copy predates the restore, or it started before the marker was restored.
@@ -297,18 +296,18 @@ class DataTracker:
         return scan is not None and scan.copy.volume == original.volume
 
     def _add_later_manifest(self, place: _Place) -> None:
-        if (reference := self._references.get(place)) and (manifest := self._latest_scans[place].manifest):
-            self._references[place] = replace(reference, later_scans=(*reference.later_scans, manifest))
+        if (manifests := self._original_manifests.get(place)) and (latest := self._latest_scans[place].manifest):
+            self._original_manifests[place] = replace(manifests, later_scans=(*manifests.later_scans, latest))
 
     def _is_supplied_by_lab(self, store: Store, old_machine: str, new_machine: str) -> bool:
         """Whether the lab itself put a destroyed copy back: as a backup destination, or intact by provisioning."""
-        groups = self._compare_copy(self._latest_scans[store.name, new_machine]).files.get(old_machine, ())
+        file_groups = self._compare_copy(self._latest_scans[store.name, new_machine]).files.get(old_machine, ())
         drill = self._declared.drill.drill
         is_checked_bind = store.kind == "bind" and store.is_listed and not store.unsupported
-        # The lab returns the `keep` paths, which hold backups, to a replaced machine, except in strict mode.
+        # `keep` in drill.yaml lists the paths that hold backups. The lab copies them to a replacement, unless `strict`.
         is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)
         is_backup_destination = is_in_keep and not drill.strict and not is_checked_bind
-        return is_backup_destination or (count_files(groups) > 0 and not any(map(damage_kind, groups)))
+        return is_backup_destination or (count_files(file_groups) > 0 and not any(map(damage_kind, file_groups)))
 
 
 def _may_read_copy(query: QueryResult, store: Store, machine: str) -> bool:
@@ -327,7 +326,7 @@ def _is_trivial_query(
         if not matches_baseline(original, before_restore):
             return False  # the disaster changed the output
         if any(_may_read_copy(original, store, machine) for store, machine in destroyed):
-            return True
+            return True  # the output is the same although its data is gone
     # The disaster gave no evidence either way, so compare with the output before the drill wrote any data.
     baseline = Baseline(Observation({}), data=data)
     return unseeded_results is None or matches_baseline(original, find_counterpart(key, unseeded_results, baseline))
@@ -335,5 +334,6 @@ def _is_trivial_query(
 
 @contextmanager
 def _private_read_step() -> Iterator[None]:
+    """Report the body as one step, and hide its commands' output, which may contain the user's data."""
     with trace.step("read the data"), trace.hiding_command_output(), trace.polling():
         yield

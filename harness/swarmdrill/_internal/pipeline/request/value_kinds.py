@@ -15,9 +15,10 @@ SHORTEST_PLACEHOLDER = "1"  # valid as a name, a tag and a number
 _VOLUME_NAME = r"([A-Za-z0-9][\w.{} -]+)?"  # may contain a template, such as {{.Task.Slot}}
 _SWARM_OBJECT_NAME = r"([A-Za-z0-9][\w.-]*(?<![_.-]))?"  # starts and ends with a letter or digit
 _PORT_OR_RANGE = r"[1-9]\d{0,4}(-[1-9]\d{0,4})?"
-_ADDRESS = r"(\d+(\.\d+){3}|\[?[\da-fA-F]*:[\da-fA-F:]+\]?)"
+_ADDRESS = r"(\d+(\.\d+){3}|\[?[\da-fA-F]*:[\da-fA-F:]+\]?)"  # IPv4, or IPv6 with or without brackets
+# NAME_OR_HOST[:PORT][/PATH...][:TAG][@DIGEST]
 _IMAGE = r"[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?(:\d+)?(/[a-z0-9]([\w.-]*[a-z0-9])?)*(:\w[\w.-]*)?(@\w+:[\da-f]{32,})?"
-_CONSTRAINT = (
+_CONSTRAINT = (  # KEY == VALUE or KEY != VALUE; only node.role has fixed values
     r"(?i)\s*(node\.role\s*[=!]=\s*(manager|worker)\s*|"
     r"((node|engine)\.labels\.[\w.-]+|node\.(id|ip|hostname|platform\.(os|arch)))\s*[=!]=\s*\S.*)"
 )
@@ -97,7 +98,7 @@ class Slot:
         return self._service_key in _OBJECT_KINDS and self.key in (self._service_key, "source")
 
     def accepts(self, value: str) -> bool:
-        """Return whether a stack with this value can be deployed."""
+        """Return whether a stack with this whole value, such as `256M` for `${SIZE}M`, can be deployed."""
         if self.is_object_name:
             kind = str(self.key_path[0])
             pattern = _VOLUME_NAME if kind == "volumes" else _SWARM_OBJECT_NAME
@@ -133,6 +134,7 @@ class Slot:
         yield from (*examples, word, SHORTEST_PLACEHOLDER)
 
     def _pattern_and_examples(self) -> tuple[str, tuple[str, ...]]:
+        """Return the key's rule. `driver`, `mode` and the parts of a port have rules that depend on their place."""
         if self.key == "driver":
             return ".*", (_DEFAULT_DRIVERS.get(str(self.key_path[0]), "json-file"),)  # in a service, it is for logging
         if self.key_path[2:] == ("deploy", "mode"):
@@ -145,7 +147,7 @@ class Slot:
             # Only the short syntax, [[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL], has a host part.
             host_part = rf"(({_ADDRESS}?:)?({_PORT_OR_RANGE})?:)?" if self.key == "ports" else ""
             return rf"{host_part}{_PORT_OR_RANGE}(/(?i:tcp|udp|sctp)?)?", ()
-        return _RULES_BY_KEY.get(self.key, (".+", ()))
+        return _RULES_BY_KEY.get(self.key, (".+", ()))  # an unknown key takes any value but an empty one
 
     def _accepts_mount(self, value: str) -> bool:
         """Check a mount's `source` or `target`, or the short syntax `[SOURCE:]TARGET[:MODE]`."""
@@ -173,7 +175,7 @@ class Slot:
             names = [name for name in names if name not in used_names]
         for name in names:
             if match := re.fullmatch(f"{re.escape(prefix)}(.*){re.escape(name_suffix)}", name):
-                yield match[1]
+                yield match[1]  # the part of the name that the variable must supply
 
     def _sibling_value(self, key: str) -> str:
         return self.file.texts.get((*self.key_path[:-1], key), "")
@@ -183,7 +185,7 @@ def declared_objects(files: Sequence[YamlFile]) -> dict[str, list[str]]:
     """Return the keys of the top-level networks, volumes, secrets and configs."""
     paths = [path for file in files for path in file.positions if len(path) == 2]  # such as ("volumes", "data")
     keys = {kind: [str(key) for section, key in paths if section == kind] for kind in _OBJECT_KINDS}
-    keys["networks"].append("default")
+    keys["networks"].append("default")  # every stack has it
     return keys
 
 

@@ -1,6 +1,7 @@
 """Find what would stop a stack from running in a lab, and yield error messages with the file, line and fix.
 
-A stand-in is a built-in image that replaces a service's own. A `Need` is an external object or path that a stack uses.
+A stand-in is a built-in image that replaces a service's own. A `Need` is an object or path that a stack uses but does
+not create; `external` in drill.yaml must provide it. `stack.with_location` adds a YAML key's file and line to a text.
 """
 
 import os
@@ -35,10 +36,11 @@ def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
     """Yield an error for each setting that `docker stack deploy` rejects on any swarm."""
     yield from stack.errors
     defined = {kind: stack.objects(kind) for kind in OBJECT_KINDS}
-    defined["networks"].setdefault("default", {})
+    defined["networks"].setdefault("default", {})  # every stack has this network
     for key, service in stack.services.items():
         key_path = ("services", key)
-        yield from (stack.with_location((*key_path, *path), text) for path, text in rejected_settings(key, service))
+        for setting_path, text in rejected_settings(key, service):
+            yield stack.with_location((*key_path, *setting_path), text)
         if not service.get("image"):
             text = message("service {name} has no image. Add one: Swarm does not build images.", name=key)
             yield stack.with_location(key_path, text)
@@ -54,14 +56,18 @@ def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
                 text = message("Services cannot use the bridge network {name}. Set its driver to overlay.", name=used)
                 yield stack.with_location((kind, used, "driver"), text)
     yield from _long_name_errors(name, stack)
-    for kind in ("secrets", "configs"):
-        for key, definition in defined[kind].items():
+    yield from _file_size_errors(stack)
+
+
+def _file_size_errors(stack: ResolvedStack) -> Iterator[Message]:
+    for kind, limit_kib in _MAX_SIZE_KIB.items():
+        for key, definition in stack.objects(kind).items():
             file = Path(definition.get("file", ""))
             if file.is_file() and file.stat().st_size == 0:
                 text = message("{file} is empty, which Swarm rejects. Give it content.", file=file)
                 yield stack.with_location((kind, key), text)
-            elif file.is_file() and file.stat().st_size >= _MAX_SIZE_KIB[kind] * 1024:
-                text = message("{file} must be smaller than {limit} KiB.", file=file, limit=_MAX_SIZE_KIB[kind])
+            elif file.is_file() and file.stat().st_size >= limit_kib * 1024:
+                text = message("{file} must be smaller than {limit} KiB.", file=file, limit=limit_kib)
                 yield stack.with_location((kind, key), text)
 
 
@@ -115,7 +121,7 @@ def find_scheduling_errors(stack: ResolvedStack, lab: LabTraits) -> Iterator[Mes
                 constraints=section(service, "deploy", "placement").get("constraints") or (),
             )
             yield stack.with_location(("services", name, "deploy", "placement"), text)
-        if lab.image_sources.use_stand_ins or placement.never_runs(service, lab.nodes):
+        if lab.image_sources.use_stand_ins or placement.never_runs(service, lab.nodes):  # no plugin is used
             continue
         driver = section(service, "logging").get("driver")
         if driver and driver not in (*_LOCAL_LOG_DRIVERS, *_REMOTE_LOG_DRIVERS):
@@ -132,7 +138,7 @@ def find_scheduling_errors(stack: ResolvedStack, lab: LabTraits) -> Iterator[Mes
 
 def find_oversized_reservations(stack: ResolvedStack, idle_services: Collection[str] = ()) -> Iterator[Message]:
     """Yield an error for each resource reservation that exceeds this host. `idle_services` get no task, and pass."""
-    for name, service in section(stack.adaptation.model or {}, "services").items():  # as rewritten for the lab
+    for name, service in section(stack.adaptation.model or {}, "services").items():  # the stack as the lab deploys it
         for key, value in section(service, "deploy", "resources", "reservations").items():
             if name not in idle_services and placement.required_node_count(service) and _exceeds_host(key, value):
                 text = message(
@@ -162,45 +168,50 @@ def find_port_conflicts(stacks: Mapping[str, ResolvedStack]) -> Iterator[Message
         for port in (each for each in stack.ports() if each.uses_routing_mesh):
             service = f"{name}_{port.service}"
             owner = owners.setdefault((port.first, port.udp), service)
-            if owner != service:
-                text = message(
-                    "{service} already publishes port {port}. Choose another.", service=owner, port=port.first
-                )
-                yield stack.with_location(("services", port.service, "ports"), text)
+            if owner == service:
+                continue
+            text = message("{service} already publishes port {port}. Choose another.", service=owner, port=port.first)
+            yield stack.with_location(("services", port.service, "ports"), text)
 
 
 def find_unmet_needs(
     drill: LoadedDrill, stacks: Mapping[str, ResolvedStack], nodes: placement.Nodes | None = None
 ) -> Iterator[Message]:
     """Yield an error for each external object or path that the drill lacks. `nodes` defaults to the largest lab."""
-    mounted = _mounted_paths(stacks, nodes or placement.lab_nodes(placement.MAX_MANAGERS, placement.MAX_WORKERS, {}))
-    for need, entry in _missing_externals(drill, stacks):
-        if not _warning_if_tolerable(need, entry, mounted):
-            text = message(
-                "{name} does not exist in the lab. Add it to external.{key} in the drill.", name=entry, key=need.kind
-            )
-            yield need.stack.with_location(need.key_path, text)
+    nodes = nodes or placement.lab_nodes(placement.MAX_MANAGERS, placement.MAX_WORKERS, {})
+    yield from (text for severity, text in _check_needs(drill, stacks, nodes) if severity == "error")
 
 
 def find_bind_warnings(
     drill: LoadedDrill, stacks: Mapping[str, ResolvedStack], nodes: placement.Nodes
 ) -> Iterator[Message]:
-    mounted = _mounted_paths(stacks, nodes)
+    yield from (text for severity, text in _check_needs(drill, stacks, nodes) if severity == "warning")
+
+
+def _check_needs(
+    drill: LoadedDrill, stacks: Mapping[str, ResolvedStack], nodes: placement.Nodes
+) -> Iterator[tuple[str, Message]]:
+    """Yield a severity and a message for each unmet need: "warning" for a bind that may be harmless, else "error"."""
+    mounted_paths = _mounted_paths(stacks, nodes)
     for need, entry in _missing_externals(drill, stacks):
-        if warning := _warning_if_tolerable(need, entry, mounted):
-            yield need.stack.with_location(need.key_path, warning)
-
-
-def _warning_if_tolerable(need: Need, entry: str, mounted_paths: Collection[str]) -> Message | None:
-    """Return a warning for a missing bind path that may be harmless. Any other unmet need is an error: return None."""
-    if need.kind == "binds" and binds.may_exist_on_some_nodes(entry):  # depending on the provider and its packages
-        return message("{name} may not exist in the lab. To be sure, add it to external.binds.", name=entry)
-    if need.kind == "binds" and need.name not in mounted_paths:
-        return message(
-            "{name} does not exist in the lab, but no task mounts it. If a step starts one, add it to external.binds.",
-            name=entry,
-        )
-    return None
+        is_bind = need.kind == "binds"
+        if is_bind and binds.may_exist_on_nodes(entry):  # in a system directory that every node has, such as /etc
+            continue
+        severity = "warning"
+        if is_bind and binds.may_exist_on_some_nodes(entry):  # only some providers or packages create it
+            text = message("{name} may not exist in the lab. To be sure, add it to external.binds.", name=entry)
+        elif is_bind and need.name not in mounted_paths:
+            text = message(
+                "{name} does not exist in the lab, but no task mounts it. "
+                "If a step starts one, add it to external.binds.",
+                name=entry,
+            )
+        else:
+            severity = "error"
+            text = message(
+                "{name} does not exist in the lab. Add it to external.{key} in the drill.", name=entry, key=need.kind
+            )
+        yield severity, need.stack.with_location(need.key_path, text)
 
 
 def _mounted_paths(stacks: Mapping[str, ResolvedStack], nodes: placement.Nodes) -> set[str]:
@@ -213,23 +224,17 @@ def _missing_externals(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) 
     """Yield each object or path that the stacks need and `external` lacks, with the entry that would provide it."""
     project = drill.directory
     provided = interpolated_externals(drill.drill, stacks).model_dump()
-    for kind in ("binds", "files"):
+    for kind in ("binds", "files"):  # needs name absolute paths, but entries may be relative to the project
         provided[kind] = [str(binds.entry_to_path(each, project)) for each in provided[kind]]
     provided = {kind: set(names) for kind, names in provided.items()}
     for need in find_needs(stacks):
         if need.name in provided[need.kind] or need.kind == "volumes":  # Docker creates a missing volume by itself
             continue
-        if need.kind == "files":
+        if need.kind == "files":  # a file on this host, which no setup step can create
             yield need, binds.path_to_entry(need.name, project)
-        elif drill.drill.has_setup_steps:  # they can create anything but a file on this host
-            continue
-        elif need.kind == "binds":
-            entry = binds.bind_entry(need.name, need.mount_target, project)
-            is_system_path = binds.may_exist_on_nodes(entry)  # such as a path below /etc
-            if not is_system_path:
-                yield need, entry
-        else:
-            yield need, need.name
+        elif not drill.drill.has_setup_steps:  # the drill's own steps might create any other need
+            entry = binds.bind_entry(need.name, need.mount_target, project) if need.kind == "binds" else need.name
+            yield need, entry
 
 
 def rejected_settings(name: str, service: Model) -> Iterator[tuple[KeyPath, Message]]:
@@ -248,7 +253,7 @@ def rejected_settings(name: str, service: Model) -> Iterator[tuple[KeyPath, Mess
         yield ("image",), message("An image's repository name must be lowercase.")
     for number, mount in enumerate(service.get("volumes") or ()):
         target = str(mount.get("target"))
-        if re.match("[A-Za-z]:/", target):
+        if re.match("[A-Za-z]:/", target):  # `a:/data` was not split into a volume and a target
             yield ("volumes", number), message("Docker reads a one-letter volume name as a Windows drive. Rename it.")
         elif not target.startswith("/"):
             yield ("volumes", number), message("A mount's target must be an absolute path.")

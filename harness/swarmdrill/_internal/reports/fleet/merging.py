@@ -44,7 +44,7 @@ class MergedRun:
         statuses = {record.status for record in self.records}
         if "failed" in statuses or self.failures:
             return ExitStatus.FAILED
-        if "broken" in statuses or self.missing_results:
+        if "broken" in statuses or self.missing_results:  # a scenario is "broken" if the lab allowed no verdict
             return ExitStatus.LAB_BROKE
         return ExitStatus.BAD_REQUEST if self.unmet_requirements else ExitStatus.GOOD
 
@@ -56,15 +56,15 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     commit or partition (the assignment of scenarios to shards), or a scenario appears twice.
     """
     runs_or_problems = [each for directory in directories for each in shard_files.read_shard_runs(directory)]
-    runs = [each for each in runs_or_problems if isinstance(each, ShardRun)]
+    runs = [each for each in runs_or_problems if isinstance(each, ShardRun)]  # the rest say why a run is unreadable
     usable_runs: list[ShardRun] = []
     missing_results: list[Message] = []
     for run_or_problem in runs_or_problems:
         # An unusable shard fails the merge even if no scenario seems missing: it may be the only one of its engine.
         if not isinstance(run_or_problem, ShardRun):
             missing_results.append(run_or_problem)
-        elif too_old := _why_too_old(run_or_problem, runs, max_age):
-            missing_results.append(too_old)
+        elif age_problem := _why_too_old(run_or_problem, runs, max_age):
+            missing_results.append(age_problem)
         else:
             usable_runs.append(run_or_problem)
     missing_results += shard_files.find_damaged_junit(shard.directory for shard in usable_runs)
@@ -101,10 +101,10 @@ def _combine_runs(runs: Sequence[ShardRun], known_missing: Sequence[Message], fa
 
 
 def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
-    """Add a shard's exit code as a problem if that worsens the merged status; otherwise it tells nothing new."""
+    """Add a shard's nonzero exit code as a problem, but only if that worsens the status that the records give."""
     last_command = attempts.read_last_attempt(shard.directory)  # the swarmdrill command that ran the shard
     if last_command and last_command.status is not None:
-        exit_code = status = last_command.status
+        exit_code = status = last_command.status  # swarmdrill's exit codes are the values of `ExitStatus`
     else:  # only pytest's own exit code is known, so translate it to an `ExitStatus`
         exit_code = shard.stored.run.pytest_status or 0
         status = ExitStatus.BAD_REQUEST if exit_code in _PYTEST_USAGE_STATUSES else ExitStatus.LAB_BROKE
@@ -135,7 +135,7 @@ def _describe_profile(profile: ProfileRecord | None) -> str:
 
 def _why_too_old(shard: ShardRun, all_runs: Sequence[ShardRun], max_age: timedelta) -> Message | None:
     """Return why a run is too old, by itself or compared with the other shards on its lab setup; otherwise None."""
-    run = shard.stored.run  # a run's `shard` field is None if the run was not split
+    run = shard.stored.run  # `run.shard` is None if the run was not split, and then it is compared with no other
     same_setup = (each.stored.run for each in all_runs if each.lab_setup == shard.lab_setup)
     sibling_start_times = [each.start_timestamp for each in same_setup if each.shard] if run.shard else []
     return check_shard_age(shard.directory, run.start_timestamp, sibling_start_times, max_age)
@@ -147,8 +147,8 @@ def _require_same_in_runs(shards: Sequence[ShardRun], what: str, value: Callable
 
 def require_same(label: str, values: Sequence[tuple[Path, str]]) -> None:
     """Raise UsageProblem unless all directories have the same value. `label` names it in the error."""
-    (first_directory, first_value), *others = values
-    for directory, value in others:
+    first_directory, first_value = values[0]
+    for directory, value in values[1:]:
         if value != first_value:
             problem = message(
                 "{first} and {other} are from different runs ({what}: {one} versus {another})",
@@ -165,7 +165,7 @@ def require_no_duplicates(names_by_directory: Sequence[tuple[Path, Sequence[str]
     """Raise UsageProblem if a name appears in several directories, since it is unclear which result counts."""
     first_directory: dict[str, Path] = {}
     for directory, names in names_by_directory:
-        for name in dict.fromkeys(names):
+        for name in dict.fromkeys(names):  # a repetition within one directory is allowed
             if name in first_directory:
                 one = first_directory[name]
                 problem = message("{name} appears twice, in {one} and {another}", name=name, one=one, another=directory)
@@ -187,7 +187,7 @@ def check_shard_age(
     # One clock that is far ahead must not make all other shards look old.
     latest_start = min(now, max(start_times, default=started_at))
     hours = (latest_start - started_at) / 3600
-    if is_same_run(timedelta(hours=hours)):
+    if is_same_run(timedelta(hours=hours)):  # the gap is small enough for shards of one run
         return None
     return message(
         "{directory} is {hours:.0f} h older than another shard: run it again", directory=directory, hours=hours
@@ -208,7 +208,7 @@ def _find_missing_scenarios(shards: Sequence[ShardRun]) -> Iterator[Message]:
     """Report each scenario that was planned for a shard, or selected in an unsharded run, but did not run."""
     completed = Counter(name for shard in shards for name in shard.labels)
     plan = shards[0].stored.run.shard  # every shard records the plan of all shards
-    if plan is None:
+    if plan is None:  # the run was not split
         for shard in shards:
             for name in Counter(shard.stored.run.selected) - completed:
                 yield message(
@@ -227,7 +227,7 @@ def _find_missing_scenarios(shards: Sequence[ShardRun]) -> Iterator[Message]:
 
 
 def _find_unmet_requirements(shards: Sequence[ShardRun]) -> list[Message]:
-    run = shards[0].stored.run
+    run = shards[0].stored.run  # all shards have the same engine and profile
     all_skipped = message("nothing was drilled on {engine}: every scenario was skipped", engine=run.engine)
     records = (record for shard in shards for record in shard.stored.scenarios)
     return check_run_complete(records, run.profile, all_skipped)

@@ -34,7 +34,7 @@ def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping
     names = _stack_names([main_file for main_file, *_overrides in file_groups])
     stacks = _in_deployment_order(dict(zip(names, resolved, strict=True)))
     restorer = _VariableRestorer(list(find_uses(files)), variables)
-    external: dict[str, Any] = {}
+    external: dict[str, Any] = {}  # the drill's `external` section: the needs, by kind
     for need in find_needs(stacks):
         external.setdefault(need.kind, []).append(_external_entry(need, restorer))
     lab = _lab_section(stacks, restorer)
@@ -56,9 +56,10 @@ class _VariableRestorer:
     def __init__(self, uses: Sequence[VariableUse], values: Mapping[str, str]) -> None:
         self._values = values
         self._uses_by_key: dict[str | int, list[VariableUse]] = {}  # a use is listed under every key of its YAML path
-        for use in (each for each in uses if values.get(each.name)):
-            for key in use.key_path:
-                self._uses_by_key.setdefault(key, []).append(use)
+        for use in uses:
+            if values.get(use.name):  # an empty value cannot be found in a text
+                for key in use.key_path:
+                    self._uses_by_key.setdefault(key, []).append(use)
 
     def variable_names(self, key_path: Sequence[str | int]) -> list[str]:
         """Return the non-empty variables used at a YAML path that has all these keys, such as `services.web.ports`."""
@@ -88,8 +89,8 @@ def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
         entry = os.path.relpath(entry)
     if need.kind == "binds":
         entry = binds.bind_entry(entry, need.mount_target, Path())
-        if template := _path_with_unset_variable(need, source_texts):
-            return f"{template}/" if entry.endswith("/") else template  # a directory's entry ends in a slash
+        if raw_path := _path_with_unset_variable(need, source_texts):
+            return f"{raw_path}/" if entry.endswith("/") else raw_path  # a directory's entry ends in a slash
     return restorer.uninterpolate(entry, need.key_path[:3])  # such as ("services", NAME, "volumes")
 
 
@@ -115,14 +116,14 @@ def _bind_data_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableR
 
 def _host_names(lab: Mapping[str, Any]) -> list[str]:
     """Return each node's host name: the one that a placement constraint spells out, or else one such as `manager1`."""
-    names = placement.lab_nodes(lab.get("managers", _DEFAULT_MANAGERS), lab.get("workers", 0), {})
+    node_names = placement.lab_nodes(lab.get("managers", _DEFAULT_MANAGERS), lab.get("workers", 0), {})
     hostnames = {name: node.get("hostname", "") for name, node in lab.get("nodes", {}).items()}
-    literal_hostnames = {name: host for name, host in hostnames.items() if host and "$" not in host}
-    return [literal_hostnames.get(name, name) for name in names]
+    literal_hostnames = {name: host for name, host in hostnames.items() if host and "$" not in host}  # no variables
+    return [literal_hostnames.get(name, name) for name in node_names]
 
 
 def _path_with_unset_variable(need: Need, source_texts: Sequence[str]) -> str:
-    """Return a bind's uninterpolated path if it has an unset variable, so that exporting it later still works."""
+    """Return a bind's path as written, such as `${ROOT}/data`, if it has an unset variable that may be set later."""
     for text in source_texts:
         # Take SOURCE from SOURCE:TARGET: keep each `${...}`, and drop everything from the first colon outside of one.
         source = re.sub(r"(\$\{[^}]*\})|:.*", lambda match: match[1] or "", text).rstrip("/")
@@ -166,7 +167,7 @@ def _stacks_section(stacks: Mapping[str, ResolvedStack]) -> dict[str, Any]:
     entries = []
     for name, stack in stacks.items():
         file, *overrides = (str(each.path) for each in stack.sources)
-        if len(stacks) == 1 and not overrides:
+        if len(stacks) == 1 and not overrides:  # drill.yaml has a short form for this
             return {"stack": file}
         entries.append({"name": name, "file": file, **({"overrides": overrides} if overrides else {})})
     return {"stacks": entries}
@@ -180,15 +181,15 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
     managers = max((int(name[-1]) for name in nodes if name.startswith("manager")), default=0)
     workers = max((int(name[-1]) for name in nodes if name.startswith("worker")), default=0)
 
-    def with_variables(value: Any) -> Any:
+    def restore_variables(value: Any) -> Any:
         if isinstance(value, dict):
-            return {with_variables(key): with_variables(each) for key, each in value.items()}
+            return {restore_variables(key): restore_variables(each) for key, each in value.items()}
         return restorer.uninterpolate(value, ["constraints"])
 
     node_entries = {}
     for name, node in nodes.items():
         if entry := placement.to_node_entry(node).model_dump(exclude_defaults=True):
-            node_entries[name] = {key: with_variables(value) for key, value in entry.items()}
+            node_entries[name] = {key: restore_variables(value) for key, value in entry.items()}
     lab: dict[str, Any] = {"network": "isolated"}
     if managers > _DEFAULT_MANAGERS:
         lab["managers"] = managers if managers % 2 else managers + 1  # a lab has an odd number of managers
@@ -202,7 +203,7 @@ def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer)
     seen_probes = {tuple(each.items()) for each in probes}  # hashable copies, to skip duplicates
     for name, service in stack.services.items():
         ports = [each for each in service.get("ports") or () if each.get("published") not in (None, 0, SSH_PORT)]
-        ports = [each for each in ports if each.get("protocol", "tcp") == "tcp"]
+        ports = [each for each in ports if each.get("protocol", "tcp") == "tcp"]  # a probe is a request to a TCP port
         is_job = str(section(service, "deploy").get("mode")).endswith("-job")
         if not ports or is_job or placement.required_node_count(service) == 0:
             continue

@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 
 _DEBIAN_PACKAGE = "docker.io"  # Debian's own build of Docker Engine
 _NO_SUITE_ERROR = "does not have a Release file"
-_MAX_SUGGESTIONS = 3
+_SUGGESTIONS_PER_SIDE = 3
 APT_TIMEOUT_SECONDS = 600
 _SIGNATURE_ERRORS = ("is not signed", "NO_PUBKEY", "Missing key", "BADSIG")
 # Behind a firewall that drops packets, apt's defaults take minutes to fail.
@@ -39,7 +39,7 @@ _LISTS_ONLY = (
 class Apt:
     """A private apt that keeps its package lists in `directory`. `source` is its only sources.list line."""
 
-    release: EngineRelease
+    release: EngineRelease  # a Docker version, and the Debian suite (such as bookworm) or base image of its nodes
     source: str
     directory: Path
 
@@ -74,11 +74,11 @@ class Apt:
         """Run apt-get or apt-cache and return its output. Raises LabBroken."""
         options = {
             "Dir::Etc::SourceList": self.directory / "sources.list",
-            "Dir::Etc::SourceParts": "-",
+            "Dir::Etc::SourceParts": "-",  # this and the next two ignore the host's own sources and pins
             "Dir::Etc::PreferencesParts": "-",
             "APT::Default-Release": "",
             "Dir::State::Lists": self.directory / "lists",
-            "Dir::State::Status": "/dev/null",
+            "Dir::State::Status": "/dev/null",  # no package counts as installed
             "Dir::Cache": self.directory,
             "Acquire::Languages": "none",
             "Acquire::Check-Valid-Until": str(not self.release.expired_release_ok).lower(),
@@ -98,10 +98,10 @@ def locate_sources(release: EngineRelease, scratch: Path) -> EngineRelease:
 
     Raises UsageProblem if no source has the version, and LabBroken if Debian's mirror is unreachable.
     """
-    # If this host has apt, opening one checks its source. The apt's `release` then has the mirror or key that worked.
+    # `open_*_apt` downloads the package lists, as a check. The result's `release` has the key or mirror that worked.
     if release.repository:  # the engine comes from a repository other than Debian's, such as Docker's
         release = open_repository_apt(release, scratch).release if has_apt() else _with_readable_key(release)
-    if not release.base:  # with any engine, a node image that is built from scratch needs a Debian mirror
+    if not release.base:  # whatever the engine's source, a node without a base image is built from a Debian mirror
         return open_debian_apt(release, scratch).release if has_apt() else release
     if _uses_debian_engine(release):  # the base image's own apt installs it: pin the version, so it refuses any other
         pin = f"{_DEBIAN_PACKAGE}={release.version}*"
@@ -112,7 +112,7 @@ def locate_sources(release: EngineRelease, scratch: Path) -> EngineRelease:
 def open_debian_apt(release: EngineRelease, scratch: Path) -> Apt:
     """Return an apt for the release's suite, on Debian's mirror or `release.archive`. Raises like `locate_sources`."""
     host_mirrors = configured_debian_mirror()
-    mirror = host_mirrors[0] if host_mirrors else default_mirror()
+    mirror = host_mirrors[0] if host_mirrors else default_mirror()  # the list has at most one
     if apt := _open_suite(replace(release, mirror=mirror), scratch):
         return apt
     problems = [
@@ -124,7 +124,7 @@ def open_debian_apt(release: EngineRelease, scratch: Path) -> Apt:
             version=release.version,
         )
     ]
-    if release.archive:  # the URL of a snapshot of Debian from a past date, which keeps what the mirror has dropped
+    if release.archive:  # the URL of a snapshot of Debian from a past date; it keeps what the mirror has dropped
         try:
             with trace.phase("look for Docker {version} in {url}", version=release.version, url=release.archive):
                 if apt := _open_suite(replace(release, mirror=release.archive, expired_release_ok=True), scratch):
@@ -164,7 +164,7 @@ def open_repository_apt(release: EngineRelease, scratch: Path) -> Apt:
     """
     signed_release = _with_readable_key(release)
     apt = Apt(signed_release, signed_release.repository, Path(tempfile.mkdtemp(dir=scratch)))
-    if not release.is_from_docker:
+    if not release.is_from_docker:  # a custom repository: only check that it can be read
         apt.update()
         return apt
     try:
@@ -180,19 +180,20 @@ def open_repository_apt(release: EngineRelease, scratch: Path) -> Apt:
     versions = apt.versions("docker-ce")
     if release.version not in versions:
         position = bisect_left(versions, tools.parse_version(release.version), key=tools.parse_version)
+        nearest_versions = versions[max(0, position - _SUGGESTIONS_PER_SIDE) : position + _SUGGESTIONS_PER_SIDE]
         problem = message(
             "Docker's apt repository has no version {version} for Debian {suite} (nearest: {nearest:,}): "
             "choose another version, or pass its packages with --engine-from",
             version=release.version,
             suite=release.suite,
-            nearest=versions[max(0, position - _MAX_SUGGESTIONS) : position + _MAX_SUGGESTIONS] or ["-"],
+            nearest=nearest_versions or ["-"],
         )
         raise UsageProblem(problem)
     return apt
 
 
 def _with_readable_key(release: EngineRelease) -> EngineRelease:
-    """Replace the placeholder for Docker's key with a copy that apt's unprivileged user can read."""
+    """Copy Docker's signing key to where apt's unprivileged user can read it, and name it in the `repository` line."""
     if not release.is_from_docker:
         return release
     if re.search(r"[\s,]", str(sandbox.mmdebstrap_directory())):
@@ -200,8 +201,8 @@ def _with_readable_key(release: EngineRelease) -> EngineRelease:
         raise UsageProblem(problem)
     key = docker_mirror.read_signing_key(docker_repository.SIGNING_KEY)
     ensure_owned_directory(sandbox.mmdebstrap_directory(), 0o755)
-    # apt takes the format from the extension.
-    file = sandbox.mmdebstrap_directory() / ("docker.asc" if b"-----BEGIN PGP" in key else "docker.gpg")
+    file_name = "docker.asc" if b"-----BEGIN PGP" in key else "docker.gpg"  # apt takes the format from the extension
+    file = sandbox.mmdebstrap_directory() / file_name
     file.write_bytes(key)
     file.chmod(0o644)
     signed_by = f"[signed-by={quote(str(file))}]"
@@ -230,10 +231,8 @@ def debian_keyring() -> Path:
 
 
 def default_mirror() -> str:
-    """Return mmdebstrap's default mirror, which it has no option to print. Raises UsageProblem.
-
-    Builds pass it explicitly. Otherwise mmdebstrap adds security updates, and an image's content would vary.
-    """
+    """Return mmdebstrap's default mirror, read from its source because no option prints it. Raises UsageProblem."""
+    # Builds pass it explicitly. Otherwise mmdebstrap adds security updates, and an image's content would vary.
     program = shutil.which("mmdebstrap")
     if program and (match := re.search(rb"https?://[\w.]+/debian(?=['\">])", Path(program).read_bytes())):
         return match[0].decode()
