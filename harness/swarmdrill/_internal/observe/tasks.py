@@ -59,8 +59,8 @@ class TaskReader:
     """Tracks task containers throughout a drill. It remembers those that ended, because Docker soon removes them."""
 
     _inspected_containers: dict[tuple[str, str], Container] = field(default_factory=dict)  # by container id and state
-    _failed_task_ids: set[str] = field(default_factory=set)  # ever seen in state `failed`
-    _unhealthy_task_ids: set[str] = field(default_factory=set)  # ever seen with a pending or failing health check
+    _failed: set[str] = field(default_factory=set)  # ids of tasks ever seen in state `failed`
+    _unhealthy: set[str] = field(default_factory=set)  # ids of tasks ever seen with a pending or failing health check
     _longest_run_seconds: dict[str, float] = field(default_factory=dict)  # by service name
     _running_tasks: dict[str, dict[str, str]] = field(default_factory=dict)  # machine -> task id -> service name
     # By task id: the monotonic time at which its container was first seen without a live task.
@@ -79,7 +79,7 @@ class TaskReader:
         healthy = []
         for each in containers:
             if re.search("unhealthy|health: starting", each["Status"]):
-                self._unhealthy_task_ids.add(each["Labels"][_TASK_ID_LABEL])
+                self._unhealthy.add(each["Labels"][_TASK_ID_LABEL])
             elif each["State"] == "running" and (each["Id"], "running") in self._inspected_containers:
                 healthy.append(self._inspected_containers[each["Id"], "running"])
         return healthy
@@ -133,11 +133,11 @@ class TaskReader:
         runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)
         longest_so_far = self._longest_run_seconds.get(name, 0.0)
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
-        self._failed_task_ids |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
+        self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
         # Only a task that started during or after the action can have crashed because of it.
         since_action = [each for each in ended if each.started_at >= action_started_at]
-        failed = [each for each in since_action if each.task_id in self._failed_task_ids]
+        failed = [each for each in since_action if each.task_id in self._failed]
         crashed = [each for each in failed if each.exit_reason == "other"]  # not those that went down with the engine
         unhealthy = [each for each in since_action if each.exit_reason == "unhealthy"]
         # A one-off task may have done its work before the action. A periodic one must show that it works afterwards.
@@ -166,7 +166,7 @@ class TaskReader:
         if any(each["Status"]["State"] == "new" for each in scheduled):
             return message("its task is in state New, without a network address")
         starting_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
-        if was_stopped_as_unhealthy or starting_ids & self._unhealthy_task_ids:
+        if was_stopped_as_unhealthy or starting_ids & self._unhealthy:
             return message("its health check has not passed")
         newest_first = sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True)
         return next((task["Status"]["Err"] for task in newest_first if task["Status"].get("Err")), "")

@@ -58,7 +58,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: expected 0 or more"),
     ],
 )
-def test_bad_request_gives_a_one_line_error(
+def test_bad_request_exits_2_and_names_the_problem(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, options: str, problem: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """`{here}` in the options stands for an empty directory. `problem` is a part of the expected error."""

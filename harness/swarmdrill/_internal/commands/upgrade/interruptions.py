@@ -52,7 +52,7 @@ class Interrupter:
     overload_guard: OverloadGuard  # raises LabBroken for failures that an overloaded host explains
     machine: Machine
     target_engine: str
-    _lost_node_labels: Mapping[str, str] = field(default_factory=dict)  # saved for its replacement
+    _labels: Mapping[str, str] = field(default_factory=dict)  # of the lost node, saved for its replacement
 
     @cached_property
     def _why_apt_cannot_upgrade(self) -> Message:
@@ -176,7 +176,7 @@ class Interrupter:
         self._switch_engine(self.target_engine)
         nodes = read_objects(self.installer.context).objects_with_prefix("node/")
         (node,) = (each for each in nodes if each.name == self.machine.name)
-        self._lost_node_labels = node.fields["Spec"].get("Labels", {})
+        self._labels = node.fields["Spec"].get("Labels", {})
         engines.destroy_managers(self.installer.cluster, [self.machine])
         directory = self.machine.swarm_dir()
         return message("the swarm still lists the dead manager; {directory} is lost", directory=directory)
@@ -193,5 +193,5 @@ class Interrupter:
             self.installer.image_tracker.note_replacement(machine)
         membership.join_with_token(machine, membership.read_join_tokens(manager).manager, manager).or_raise()
         # Add the labels again: they belonged to the removed node object.
-        for name, value in self._lost_node_labels.items():
+        for name, value in self._labels.items():
             manager.engine.docker("node", "update", f"--label-add={name}={value}", machine.name, why=what).or_raise()
