@@ -38,7 +38,7 @@ class Restart:
     elections: Mapping[str, Sequence[ElectionEvent]] = field(default_factory=dict)
 
     def format_timeline(self, newest_log: RaftLog, *leaders: str) -> str:
-        """Serialize when each manager started, campaigned and voted, for storing with the trial."""
+        """Serialize each manager's starts, campaigns and votes. `leaders`: before the restart, after it, and later."""
         states = {name: state.name.lower() for name, state in self.states_by_manager(newest_log).items()}
         return ElectionTimeline(states, election_moments(self.elections), leaders).serialize()
 
@@ -62,10 +62,10 @@ class Restart:
         """
         logs = {name: position.to_log_position(ManagerState.NEWEST) for name, position in self.positions.items()}
         leader_log = logs[leader]
-        advanced = replace(leader_log, last_index=leader_log.last_index + 1, commit=leader_log.last_index + 1)
-        restored = replace(logs[restored_manager], state_name=ManagerState.OLD)
-        logs = dict.fromkeys(logs, advanced) | {restored_manager: restored}
-        acknowledged_indexes = {restored_manager: advanced.last_index}
+        advanced_log = replace(leader_log, last_index=leader_log.last_index + 1, commit=leader_log.last_index + 1)
+        restored_log = replace(logs[restored_manager], state_name=ManagerState.OLD)
+        logs = dict.fromkeys(logs, advanced_log) | {restored_manager: restored_log}  # all others have the new entry
+        acknowledged_indexes = {restored_manager: advanced_log.last_index}
         return predict_live_restore(logs, leader, restored=[restored_manager], match_indexes=acknowledged_indexes)
 
     def trial_factors(self, state_names: StateNames) -> Mapping[Message, Message]:
@@ -91,7 +91,7 @@ def _describe_head_start(positions: Collection[StartPosition]) -> Message:
     other_starts = [position.time for position in positions if _log_end(position) != newest]
     if not other_starts:
         return message("as on all others")
-    seconds = round(2 * (min(newest_starts) - min(other_starts))) / 2
+    seconds = round(2 * (min(newest_starts) - min(other_starts))) / 2  # negative if the newest log started first
     if not seconds:
         return message("at the same time")
     if seconds < 0:

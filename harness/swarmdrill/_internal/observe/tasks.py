@@ -40,7 +40,7 @@ class Container:
     machine: str
     service: str
     task_id: str
-    slot: str
+    slot: str  # the replica number; for a global service, the machine's name
     pid: int
     addresses: Mapping[str, str]  # IPv4, by network id
     ports: tuple[int, ...]  # the exposed TCP ports
@@ -128,16 +128,16 @@ class TaskReader:
         """Summarize a service's tasks. The action is what is being tested, such as a restore; times are Unix times."""
         name, mode = spec["Name"], spec["Mode"]
         policy = spec["TaskTemplate"].get("RestartPolicy") or {}
-        scheduled = [each for each in tasks if each["DesiredState"] in ("ready", "running")]
+        scheduled = [each for each in tasks if each["DesiredState"] in ("ready", "running")]  # those meant to run
         running_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "running"}
-        runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)
+        runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)  # manager and engine agree
         longest_so_far = self._longest_run_seconds.get(name, 0.0)
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
         self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
         # Only a task that started during or after the action can have crashed because of it.
         since_action = [each for each in ended if each.started_at >= action_started_at]
-        failed = [each for each in since_action if each.task_id in self._failed]
+        failed = [each for each in since_action if each.task_id in self._failed]  # as Swarm judged them
         crashed = [each for each in failed if each.exit_reason == "other"]  # not those that went down with the engine
         unhealthy = [each for each in since_action if each.exit_reason == "unhealthy"]
         # A one-off task may have done its work before the action. A periodic one must show that it works afterwards.
@@ -155,7 +155,7 @@ class TaskReader:
             crashed=tuple(each.as_task_run() for each in (*crashed, *unhealthy)),
             longest_run=self._longest_run_seconds[name],
             error=self._most_relevant_error(tasks, scheduled, was_stopped_as_unhealthy=bool(unhealthy)),
-            rerun=tuple(each.as_task_run() for each in completed_after_action),
+            rerun=tuple(each.as_task_run() for each in completed_after_action),  # ran again after the action
             may_finish=not always_restarts and _may_be_one_off(spec),  # its task may be meant to exit for good
         )
 

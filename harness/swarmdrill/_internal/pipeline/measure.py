@@ -42,14 +42,14 @@ def measure_costs(
     if recovery.spans:
         trace.emit_timing(message("recovery after the restore"), recovery.spans)
     is_data_missing = math.isinf(recovery.data_restored_at)  # infinite until the data is back
-    is_unfinished = is_data_missing or any(phase in _RTO_PHASES for phase in recovery.problems)
+    is_unfinished = is_data_missing or any(phase in _RTO_PHASES for phase in recovery.problems)  # unfinished phases
     rto = _measure_rto(monitor, recovery, required_responses)
     at_risk_count, lost_count, rpo = _measure_data_loss(monitor, backups[-1], disaster_started_at, restored_marks)
     node_backups = backups[-1].machine_backups.values()
     # Outages are measured from the start of each backup until the next backup or the disaster.
     windows = list(pairwise([*(each.started_at for each in backups), disaster_started_at]))
-    degraded = service_outage = None  # degraded: too few nodes answer a probe; outage: none does
-    if required_responses:
+    degraded = service_outage = None  # unknown without probes
+    if required_responses:  # the drill has probes
         before_disaster = monitor.samples_until(disaster_started_at)
         degraded = _measure_outage(combine_samples(before_disaster, required_responses), windows)
         service_outage = _measure_service_outage(before_disaster, required_responses, windows)
@@ -60,8 +60,8 @@ def measure_costs(
         changes_lost=lost_count,
         rpo=rpo,
         management=_measure_outage(monitor.management_samples, windows),  # the swarm had no leader
-        services=degraded,
-        service_outage=service_outage,
+        services=degraded,  # too few nodes answered a probe
+        service_outage=service_outage,  # no node answered it
         backup_bytes=sum(file.size_bytes for each in node_backups for file in each.new_files) if node_backups else None,
     )
 
@@ -74,7 +74,7 @@ def _measure_rto(monitor: Monitor, recovery: RecoveryTimes, required_responses: 
     probe_samples = combine_samples(monitor.samples(), required_responses) if required_responses else []
     since_restore = [sample for sample in probe_samples if sample.at >= recovery.began]
     served_at = last_recovery_time(since_restore) if since_restore else services_ran_at  # no probes: rely on the tasks
-    recovered_at = max(served_at or recovery.began, recovery.data_restored_at, recovery.began)
+    recovered_at = max(served_at or recovery.began, recovery.data_restored_at, recovery.began)  # whichever is later
     return round(recovered_at - recovery.began, 1)
 
 
@@ -191,7 +191,7 @@ def time_recovery_phases(
 def _find_phase_end(confirmed: Span, all_samples: Sequence[Sample], started_at: float) -> float:
     """Return when a phase's samples began to pass for good, or the confirmed end if they do not end with a pass."""
     samples = [each for each in all_samples if each.at >= started_at and each.was_observed]
-    if confirmed.what != "users served":
+    if confirmed.what != "users served":  # for probes, a later failure is real and delays the phase's end
         # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
         samples = [each for each in samples if each.at <= confirmed.ended]
     return last_recovery_time(samples) if samples and samples[-1].passed else confirmed.ended
@@ -201,7 +201,7 @@ def _find_tasks_running_time(
     samples: Sequence[tuple[float, frozenset[str]]], started_at: float, confirmed_at: float
 ) -> float:
     """Return when all the recovered tasks first ran, or else `confirmed_at`. A sample is (time, running task ids)."""
-    recovered_ids = next((running_ids for at, running_ids in samples if at >= confirmed_at), None)
+    recovered_ids = next((running_ids for at, running_ids in samples if at >= confirmed_at), None)  # the final tasks
     for at, running_ids in samples:
         if recovered_ids and started_at <= at < confirmed_at and recovered_ids.issubset(running_ids):
             return at

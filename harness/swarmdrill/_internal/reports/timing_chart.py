@@ -40,7 +40,7 @@ class Lane:
 
 def format_timing_table(event: Timed, translate: Callable[[Message], str] = str) -> list[str]:
     """Return a line per part with its name, duration and end time since the start."""
-    if not event.cluster_spans:
+    if not event.cluster_spans:  # the parts that concern the whole swarm, not one machine
         return []
     began = event.cluster_spans[0].began
     rows = [
@@ -60,7 +60,7 @@ def render_timing_svg(event: Timed, language: str = "en") -> str:
     event = replace(event, spans=tuple(spans))
     began, ended = _time_range(event)
     seconds = (ended - began) or 1.0
-    pixels_per_second = (WIDTH - LABEL_WIDTH - 10) / seconds
+    pixels_per_second = (WIDTH - LABEL_WIDTH - 10) / seconds  # 10 pixels of right margin
     interval = tick_interval_seconds(seconds)
     tick_times = [number * interval for number in range(int(seconds / interval) + 1)]
     lanes = layout_lanes(event, pixels_per_second)
@@ -87,7 +87,7 @@ def layout_lanes(event: Timed, pixels_per_second: float) -> tuple[Lane, ...]:
             left=round(LABEL_WIDTH + (span.began - began) * pixels_per_second, 1),
             width=round(max(width, 1), 1),
             colour=colours[span.what],
-            label=span.what if display_width(span.what) * CHARACTER_WIDTH < width - 6 else "",
+            label=span.what if display_width(span.what) * CHARACTER_WIDTH < width - 6 else "",  # only if it fits
             tooltip=message("{what}: {seconds:.1f} s", what=span.what, seconds=span.seconds),
         )
 

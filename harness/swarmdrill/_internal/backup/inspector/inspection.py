@@ -158,7 +158,7 @@ class _Inspector:
             self.settings = identity.read_settings(files.contents.get(identity.SETTINGS_FILE, b""))
         except identity.PARSE_ERRORS:
             self.settings = {}
-        self._is_still_locked = self.keyring.is_locked and not self.keyring.keys
+        self._is_still_locked = self.keyring.is_locked and not self.keyring.keys  # no unlock key has opened it
         unlock_key = None if self._is_still_locked else self.keyring.unlock_key
         self.findings += findings.check_state_files(files, self.identity, now, unlock_key)
         self.snapshots, self._damaged_snapshots = parse_snapshots(files.files_in(SNAPSHOTS))
@@ -172,7 +172,7 @@ class _Inspector:
 
     def log_extent(self, log: RaftLog) -> LogExtent:
         return LogExtent(
-            term=log.state.term,
+            term=log.state.term,  # `log.state` is Raft's hard state, not the swarm's objects
             last_term=log.last_term,
             last_index=log.last_index,
             committed=log.state.commit,
@@ -183,7 +183,7 @@ class _Inspector:
     def read_log(self) -> RaftLog | None:
         """Return the manager's Raft log, or None if it is missing or unreadable."""
         if not self._files.segments:
-            if self.identity is None or self.identity.role != "worker":
+            if self.identity is None or self.identity.role != "worker":  # a worker has no log
                 self._add_fatal(
                     message("it has no log ({folder})", folder=WAL), message("without a log, nothing can be restored")
                 )
@@ -223,7 +223,7 @@ class _Inspector:
         if not self._log_matches_snapshot(log):
             return None
         if self._is_still_locked:
-            if not any(finding.weight is Weight.FATAL for finding in self.findings):
+            if not any(finding.weight is Weight.FATAL for finding in self.findings):  # else the note is moot
                 problem = message("it is locked, so its contents cannot be read without the unlock key")
                 effect = message("after a restore, each manager needs the unlock key that was valid at backup time")
                 self.findings.append(Finding(Weight.NOTE, problem, effect))
@@ -251,7 +251,7 @@ class _Inspector:
         """Whether snapshot and log fit together as Docker requires (etcd wal.go ReadAll, raft.go loadState)."""
         snapshot_index = self._snapshot_index
         first_index = log.entries[0].index if log.entries else log.last_index + 1
-        if first_index > snapshot_index + 1:
+        if first_index > snapshot_index + 1:  # a gap between the snapshot and the log
             self._add_fatal(
                 message("the entries {first} to {last} are missing", first=snapshot_index + 1, last=first_index - 1),
                 message("neither the log nor an intact snapshot contains them, so the state cannot be rebuilt"),
@@ -261,7 +261,7 @@ class _Inspector:
                 message("its log has no record of its snapshot at entry {index}", index=snapshot_index),
                 message("the log and the snapshot are inconsistent, so Docker will not start"),
             )
-        elif not snapshot_index <= log.state.commit <= max(log.last_index, snapshot_index):
+        elif not snapshot_index <= log.state.commit <= max(log.last_index, snapshot_index):  # commit out of range
             problem = message(
                 "its log marks entry {commit} as committed but contains only entries {first} to {last}",
                 commit=log.state.commit,

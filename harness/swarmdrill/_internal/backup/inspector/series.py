@@ -95,12 +95,12 @@ class BackupSeries:
 
     def __init__(self, location: str) -> None:
         self._location = location
-        self._path_by_words = dict[Words, str]()
+        self._path_by_words = dict[Words, str]()  # a backup's path, by the `name_words` of its relative name
         self._path_by_words_and_extension = dict[Words, str]()  # only backups not named like archives, such as m1.bak
-        self._paths_without_extension = set[str]()
-        # Names that differ in one word: name with a gap (swarm-*) -> node id -> word in the gap (red) -> backup's path
+        self._paths_without_extension = set[str]()  # of all backups, to recognise a copy in another format
+        # For names that differ in one word. The backup swarm-red is stored under [swarm-*][its node id]["red"].
         self._paths_by_name_with_gap = defaultdict[_NameWithGap, dict[str, dict[str, str]]](dict)
-        # A checksum of the names of an archive's non-state files -> the time and path of the newest such backup
+        # The newest backup's (time, path), by a checksum of the names of the files that it holds besides swarm state.
         self._newest_by_checksum = dict[int, tuple[float, str]]()
 
     def __bool__(self) -> bool:
@@ -154,7 +154,7 @@ class BackupSeries:
 
     def _match_by_file_names(self, file: UnidentifiedFile, words: Words) -> str:
         """Return an earlier backup that has the same non-state file names as `file`, and shares one of `words`."""
-        if file.paths_checksum not in self._newest_by_checksum:
+        if file.paths_checksum not in self._newest_by_checksum:  # `file` has no state, so this covers all its files
             return ""
         backup_time, path = self._newest_by_checksum[file.paths_checksum]
         is_from_later_run = file.modified_at - backup_time > SAME_RUN_WINDOW.total_seconds()

@@ -31,7 +31,7 @@ _MIN_TOP_LEVEL_NAMES = 2
 # Memory limits: for one state directory of a large swarm, and for a whole backup.
 _MAX_DIRECTORY_BYTES, _MAX_TOTAL_BYTES = 128 << 20, 200 << 20
 _MAX_SEGMENT_BYTES = 80 << 20  # engines start a new WAL segment at 64 MB
-_CHUNK_BYTES, _MAX_READ_BYTES = 1 << 20, 8 << 20
+_CHUNK_BYTES, _MAX_READ_BYTES = 1 << 20, 8 << 20  # the usual and the largest size of one read
 _MAX_UNIX_TIME = 1 << 37  # later file times are not real, and `datetime` may reject them
 
 
@@ -95,7 +95,7 @@ class StateFileCollector:
         """Read a file if it belongs to a state directory. `modified_at` is in Unix time."""
         if file := _parse_state_path(path):
             state = self._register_directory(file, modified_at)
-            state.contents[file.subpath] = b""
+            state.contents[file.subpath] = b""  # `_read` replaces this
             if not path.endswith(".tmp"):  # of a temporary file, only the existence matters
                 with open_file() as stream:
                     self._read(state, file, stream)
@@ -163,7 +163,7 @@ class StateFileCollector:
                 skipped_zeros += len(chunk)
                 continue
             self._charge_budget(file, skipped_zeros + len(chunk))
-            content += bytes(skipped_zeros) + chunk
+            content += bytes(skipped_zeros) + chunk  # data follows the skipped zeros, so put them back
             skipped_zeros = 0
             records_end = end_of_records(content, records_end)
         if not content[records_end:].strip(b"\0"):  # only zeros follow the records

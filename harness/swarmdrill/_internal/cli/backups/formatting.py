@@ -180,7 +180,7 @@ def format_backup_set(
             yield message("· the unlock key is needed to compare their contents")
     if not backups.managers:  # 0 means that their number is unknown
         yield message("· the unlock key is needed to count the swarm's managers")
-    if backups.without_backup and backups.managers:
+    if backups.without_backup and backups.managers:  # the names of those without one, and the total number
         yield message(
             "! the swarm has {managers} managers, but there is no good backup of {names:,}",
             managers=backups.managers,
@@ -201,7 +201,7 @@ def _format_inconsistency(backups: BackupSet) -> Iterator[str]:
     for backup_names, outcomes in backups.of_majorities.items():  # each smallest majority of the managers
         yield message("  possible results of restoring only {names}:", names=backup_names)
         yield from (f"    {localized(outcome)}" for outcome in outcomes)
-    for name, objects in backups.differing.items():
+    for name, objects in backups.differing.items():  # by backup: the objects in which it differs from the newest
         if objects:
             yield message("  {name} differs from the newest backup in: {names}", name=name, names=_join_names(objects))
 

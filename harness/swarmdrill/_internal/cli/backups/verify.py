@@ -132,7 +132,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
     except UnrestorableBackup as problem:
         restore_plan = None
         problems.insert(0, message_from_error(problem))
-    if restore_plan is None:
+    if restore_plan is None:  # nothing can be restored
         return dataclasses.replace(failed_result, problems=tuple(problems)), ExitStatus.FAILED
     findings = [*_as_reasons(Cause.INCOMPLETE_BACKUP, problems), *_check_files(arguments, backups, restore_plan, now)]
     engine = _choose_engine(arguments, settings, restore_plan)
@@ -158,7 +158,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
 
 def _choose_engine(arguments: argparse.Namespace, settings: Settings, restore_plan: RestorePlan) -> EngineMatch:
     """Return the engine for the restore. Raises UsageProblem if the requested one is older than the backup's."""
-    if not (arguments.engine or arguments.engine_from or arguments.base):
+    if not (arguments.engine or arguments.engine_from or arguments.base):  # the user chose none: match the backup's
         return match_engine(restore_plan.engine, settings.engine, offline=arguments.offline)
     if is_older_release(settings.engine, restore_plan.engine):
         problem = describe_older_engine(settings.engine, restore_plan)
@@ -178,7 +178,7 @@ def _check_files(
         text = message("the backups are inconsistent, so the result of a restore is unpredictable")
         yield Reason(Cause.MANAGERS_DISAGREE, text)
     if arguments.policy:
-        find_violations = policy_check.load_check(Path(arguments.policy), None)
+        find_violations = policy_check.load_check(Path(arguments.policy), None)  # None: no saved status
         yield from _as_reasons(Cause.TARGET_MISSED, find_violations(backups, backup_set, now))
     if arguments.max_age:
         hours = parse_max_age(arguments.max_age, "26h or 7d") / timedelta(hours=1)

@@ -24,11 +24,11 @@ _VAGRANT_HOME_ENTRIES = (
 # The known subdirectories, each with a pattern for its direct entries.
 KNOWN_DIRECTORIES = {
     "allure": r"node_modules|package(-lock)?\.json|stamp",
-    "bench": r"[0-9a-f]{7}",
+    "bench": r"[0-9a-f]{7}",  # benchmark checkouts, named by commit
     "bin": r"docker",
     "booting": r"\d+\.lock",
     "boxes": r"metadata\.json|stock-host|\d+\.\d+\.\d+\.\d+",
-    "building": r"",
+    "building": r"",  # matches no entry: builds remove their own files
     "bundle": r"parts",
     "class": r"(roster|limits)\.json|roster\.new|host-key|trainee\d\d\.(jsonl|notice(\.\d+)?)",
     "drilling": r"\d+\.lock",
@@ -74,14 +74,14 @@ def remove_state_files() -> list[Message]:
     markers = [state / directories.GIT_IGNORE] if directories.is_hidden_from_git(state) else []
     markers.append(state / directories.STATE_MARKER_FILE)
     entries = [path for path in directories.list_entries(state) if path not in (*markers, state / KEYS_DIRECTORY)]
-    remaining = [line for path in entries for line in _remove_entry(path)]
-    if not remaining and not (state / KEYS_DIRECTORY).exists():
-        # Remove the markers last, because they protect whatever stays.
+    kept_lines = [line for path in entries for line in _remove_entry(path)]
+    if not kept_lines and not (state / KEYS_DIRECTORY).exists():
+        # The markers identify the state directory and hide it from git, so they go only when nothing else stays.
         for marker in markers:
             marker.unlink(missing_ok=True)
         if not state.is_symlink() and not state.is_mount():
             state.rmdir()
-    return remaining
+    return kept_lines
 
 
 def describe_kept_keys() -> Message | None:
@@ -154,7 +154,7 @@ def _why_locked(path: Path) -> Message | None:
 def _why_directory_must_stay(directory: Path) -> Message | None:
     if daemon_pid := daemon.find_running_daemon(directory):
         return message("its process {process} is still running", process=daemon_pid)
-    if directory.name == "building":
+    if directory.name == "building":  # a running build locks this directory, so try to take the lock
         try:
             with locks.wait_for_lock(directory, message("other image and box builds finish"), timeout=0):
                 return None
@@ -173,7 +173,7 @@ def _why_benchmark_in_use(path: Path) -> Message | None:
     """Return why a benchmark checkout, which has its own state directory, must stay; None for other paths."""
     if path.parent.name != "bench":
         return None
-    if not (path / ".git").is_file():
+    if not (path / ".git").is_file():  # in a git worktree, .git is a file
         return message("it is not a benchmark checkout")
     state = path / locations.STATE_DIRECTORY_NAME
     labs = [lab for lab in (state / LABS_DIRECTORY_NAME).glob("*") if lab.is_dir()]

@@ -56,7 +56,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     resources.require_temp_space()
     lab = default_lab()
     clock = Clock(settings.timeout_scale)
-    if lab.is_kept:
+    if lab.is_kept:  # an earlier command left it running on purpose
         raise UsageProblem(message("a lab is already running: remove it with `swarmdrill down`"))
     registry.provider_for_run(lab, lab_settings).require()
     reap_dead_labs(settings)
@@ -69,7 +69,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
             # From here on, progress output would reveal the fault to the player at this terminal.
             stop_progress()
             print(f"\n{briefing.game_day_brief(language)}\n", flush=True)
-            ends_at = state.at + minutes * 60
+            ends_at = state.at + minutes * 60  # `state.at` is the Unix time at which the game day began
             with watching_users(cluster.machines, UserView(sys.stdout, language, ends_at)):
                 gameday.run_game_day(cluster, lab, state, fault, minutes)
         finally:
@@ -122,7 +122,7 @@ def _print_debrief(game_day: GameDay, title: str, explanation: str, language: st
         return
     if unread_machines := game_day.machines_with_unread_history:
         show(message("the command history of {machines} is unavailable", machines=unread_machines))
-    if diagnosis := game_day.first_diagnosis:
+    if diagnosis := game_day.first_diagnosis:  # the first command with which someone investigated the fault
         seconds = diagnosis.typed_at - game_day.fault_at
         show(message("noticed after {seconds:.0f} s: {line}", seconds=seconds, line=diagnosis.line))
     elif not unread_machines:

@@ -48,11 +48,11 @@ def find_changes(
     stage = message("compare the swarm with the baseline")
     # Marks are the configs that the monitor keeps creating. A missing one is a lost write.
     marks = tuple(each.name for each in context.monitor.timed_writes)
-    expected = replace(deployment.baseline, state=before, marks=marks)
-    baseline = Baseline(expected, data=context.data_tracker.baseline)
+    expected = replace(deployment.baseline, state=before, marks=marks)  # what the swarm must contain
+    baseline = Baseline(expected, data=context.data_tracker.baseline)  # that, plus the data in its volumes
     checkpoint = check_recovery(context, stage, create_observer(deployment, time.time()), baseline, seconds=seconds)
     yield from checkpoint.assess().failures
-    after = checkpoint.observation.state or read_objects(context)
+    after = checkpoint.observation.state or read_objects(context)  # read again if the last observation has none
     yield from map(difference_finding, find_new_members(before, after, replaced_machines))
 
 
@@ -76,7 +76,7 @@ def check_workload(
     observer = create_observer(deployment, since)
     checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=earlier_failure_keys)
     if earlier_failure_keys and not checkpoint.assess().failures:
-        # `stopped_early` makes `assess` omit inconclusive failures. Clear it, so that they fail this step too.
+        # After an early stop, `assess` omits failures that might still have recovered. Don't pass only for that reason.
         checkpoint = replace(checkpoint, stopped_early=False)
         checkpoints[-1] = checkpoint
     if failures := checkpoint.assess().failures:

@@ -58,7 +58,7 @@ def _skip_reason(requirement: Requirement, skipped: Mapping[str, Message]) -> Me
         return requirement.unavailable_reason()
     if tools.find_program("apt-get") is None:
         return message("this system has no apt")
-    if apt.root_prefix() is None:
+    if apt.root_prefix() is None:  # neither root nor able to use sudo
         return message("root is needed to install {packages}", packages=" ".join(requirement.packages))
     # Without package lists the version is unknown until apt has been updated.
     return _too_old_reason(requirement) if apt.has_package_lists() else NO_MESSAGE
@@ -66,7 +66,7 @@ def _skip_reason(requirement: Requirement, skipped: Mapping[str, Message]) -> Me
 
 def _too_old_reason(requirement: Requirement) -> Message:
     offered = apt.candidate_version(requirement.packages[0])
-    if tools.parse_version(offered) >= requirement.minimum_version:
+    if tools.parse_version(offered) >= requirement.minimum_version:  # always true without a minimum
         return NO_MESSAGE
     return message(
         "version {needed} or later is needed, but this system's package sources have {offered}",
@@ -80,7 +80,7 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
     if not missing:
         return
     mandatory = [each for each in missing if not each.optional]
-    sudo_prefix = _require_root_prefix(missing)
+    sudo_prefix = _require_root_prefix(missing)  # empty for root, else sudo
     apt.update(sudo_prefix)
     backported = [each for each in mandatory if _too_old_reason(each)]  # these come from Debian's backports
     ordinary_packages = _list_packages(each for each in mandatory if each not in backported)
@@ -92,7 +92,7 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
     for each in missing:
         if each.optional:
             _install_optional(each, sudo_prefix, skipped)
-    for each in missing:
+    for each in missing:  # verify that the installed packages work
         status = each.check()
         if not status.ok and each.name not in skipped:
             problem = message(
@@ -108,10 +108,10 @@ def _require_root_prefix(missing: Sequence[Requirement]) -> tuple[str, ...]:
     """Return the prefix that runs apt as root. If there is none, raise UserMustAct with a command for the user."""
     backported = [each for each in missing if not each.optional and apt.has_package_lists() and _too_old_reason(each)]
     ordinary_packages = _list_packages(each for each in missing if each not in backported)
-    # Backports need a separate command: the ordinary one would install the version that is too old.
+    # Backports need their own command. It is suggested once the ordinary packages are installed, on the next setup.
     if backported and not ordinary_packages and apt.root_prefix() is None:
         with _explaining_missing_backports(backported[0]):
-            command = backports.manual_install_command(backported[0].packages)
+            command = backports.manual_install_command(backported[0].packages)  # plain apt's version is too old
         raise apt.root_needed_error(command)
     return apt.require_root_prefix(ordinary_packages or _list_packages(backported))  # its error names these packages
 

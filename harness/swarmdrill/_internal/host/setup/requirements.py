@@ -30,7 +30,7 @@ MINIMUM_VAGRANT = (2, 3)
 MINIMUM_NODEJS = (20, 19)
 MINIMUM_VAGRANT_LIBVIRT = (0, 11)  # the oldest version tested
 MINIMUM_MKE2FS = (1, 43)  # the first version with -d, which populates a file system (e2fsprogs' release notes)
-_PACKAGES_FOR_NON_ROOT = ("uidmap",) if os.geteuid() != 0 else ()
+_PACKAGES_FOR_NON_ROOT = ("uidmap",) if os.geteuid() != 0 else ()  # mmdebstrap then needs its newuidmap
 
 
 @dataclass(frozen=True)
@@ -279,7 +279,7 @@ def _libvirt_requirements() -> tuple[Requirement, ...]:
             "TUN device",
             message("connects virtual machines"),
             libvirt.check_tun_device,
-            custom_installer=_raise_missing_tun,
+            custom_installer=_raise_missing_tun,  # setup cannot create it, so this only tells the user
         ),
         Requirement(
             "libvirt", message("manages virtual machines"), libvirt.check_libvirt, custom_installer=start_libvirt

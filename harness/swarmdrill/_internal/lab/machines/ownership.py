@@ -19,9 +19,9 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 
 IDENTITY_FILE = "identity"
-PLAN_FILE = "lab.json"
+PLAN_FILE = "lab.json"  # a lab's plan, which includes its id
 _IDENTITY_FORMAT = re.compile(rb"[0-9a-f]{16}\n")
-_OPEN_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
+_OPEN_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC  # follow no link; don't hang on a FIFO
 
 
 def ensure_identity(labs: Path) -> None:
@@ -33,7 +33,7 @@ def ensure_identity(labs: Path) -> None:
     temporary.write_text(f"{secrets.token_hex(8)}\n", encoding="ascii")
     try:
         with suppress(FileExistsError):  # another process was first
-            (labs / IDENTITY_FILE).hardlink_to(temporary)
+            (labs / IDENTITY_FILE).hardlink_to(temporary)  # atomic, and never replaces an existing identity
     finally:
         temporary.unlink()
 

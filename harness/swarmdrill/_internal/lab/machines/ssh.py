@@ -80,7 +80,7 @@ class SshConnection:
         self.ssh_config = ssh_config
         self._connection: asyncssh.SSHClientConnection | None = None
         self._tunnels: dict[Path, asyncssh.SSHListener] = {}
-        self._connect_lock: asyncio.Lock | None = None
+        self._connect_lock: asyncio.Lock | None = None  # both locks are created on first use, in the event loop
         self._tunnel_lock: asyncio.Lock | None = None
 
     def run(self, command: str, *, timeout: float, stdin: str = "") -> CommandResult:
@@ -121,7 +121,7 @@ class SshConnection:
         self._connect_lock = self._connect_lock or asyncio.Lock()
         async with self._connect_lock:
             if self._connection is None or self._connection.is_closed():
-                self._close_tunnels()
+                self._close_tunnels()  # they belonged to the lost connection
                 try:
                     self._connection = await asyncssh.connect(
                         self.name,
@@ -150,7 +150,7 @@ class SshConnection:
             result = await connection.run(
                 _with_timeout(command, timeout), **streams, timeout=timeout + 2 * GRACE_SECONDS, errors="replace"
             )
-        except asyncssh.TimeoutError:
+        except asyncssh.TimeoutError:  # timeout(1) on the machine should have ended the command by now
             summary = message(
                 "{name}: timed out after {timeout:.0f} s and could not be killed: {command}",
                 name=self,
@@ -164,16 +164,16 @@ class SshConnection:
             )
             raise MachineUnreachable(summary) from problem
         duration = time.monotonic() - started
-        if result.returncode is None:
+        if result.returncode is None:  # the session ended with neither an exit status nor a signal
             raise MachineUnreachable(message("{name}: connection lost during {command!r}", name=self, command=command))
         # asyncssh reports death by signal n as -n. Use 128 + n, as a shell does.
         status = result.returncode if result.returncode >= 0 else 128 - result.returncode
-        if status in TIMEOUT_STATUSES and duration >= timeout:
+        if status in TIMEOUT_STATUSES and duration >= timeout:  # earlier, the status would be the command's own
             summary = message(
                 "{name}: timed out after {timeout:.0f} s: {command}", name=self, timeout=timeout, command=command
             )
             raise CommandTimeout(summary)
-        if stdout:
+        if stdout:  # called by `stream`: the output went to this file
             return CommandResult(status, stdout="", stderr="", duration=duration)
         return CommandResult(status, str(result.stdout), str(result.stderr), duration)
 
@@ -219,7 +219,7 @@ def _stream_options(stdin: str | Path, output_file: Path | None) -> dict[str, An
     output: dict[str, Any] = {"stdout": output_file, "encoding": None} if output_file else {}
     if not stdin:  # asyncssh sends no end of file after an empty `input`, but the command needs one
         return {**output, "stdin": asyncssh.DEVNULL}
-    if not output_file:
+    if not output_file:  # called by `run`, whose input is always text
         return {"input": stdin}
     return {**output, "stdin": stdin} if isinstance(stdin, Path) else {**output, "input": stdin.encode()}
 

@@ -128,7 +128,7 @@ def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
 
 def _parse_step_result(state_words: Sequence[str]) -> tuple[int, Message]:
     """Return an ended step's exit status and an empty message. If it recorded no status, return 1 and the reason."""
-    if state_words[-1].isdigit():
+    if state_words[-1].isdigit():  # the last word is the exit status, if there is one
         return int(state_words[-1]), NO_MESSAGE
     if "uploaded" in state_words:  # so there was no reboot, which would have removed the script from memory
         return 1, message("its shell was killed")

@@ -119,9 +119,9 @@ def search(
 
     def resume_shrinking() -> list[Action]:
         """Replay the stored contradiction, if any, and shrink it further."""
-        for superseded in list(store.fetch(_UNSHRUNK_KEY)):  # older, longer variants
+        for superseded in list(store.fetch(_UNSHRUNK_KEY)):  # longer variants from earlier shrinking
             store.delete(_UNSHRUNK_KEY, superseded)
-        for example in list(store.fetch(_DATABASE_KEY)):  # mark the shortest as unshrunk, so that shrinking resumes
+        for example in list(store.fetch(_DATABASE_KEY)):  # the shortest so far; Hypothesis shrinks it only if moved
             store.move(_DATABASE_KEY, _UNSHRUNK_KEY, example)
         if not any(store.fetch(_UNSHRUNK_KEY)):
             return []
@@ -173,12 +173,12 @@ class _SequenceRunner:
     _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)  # a pass counts for its prefixes too
     _contradictions: dict[tuple[Action, ...], Message] = field(default_factory=dict)  # by the steps that led to each
     shortest_failing: list[Action] = field(default_factory=list)  # the simplest contradicting actions so far
-    is_replaying: bool = False
+    is_replaying: bool = False  # True while a contradiction from an earlier search is tried
     run_count: int = 0  # all runs, including replays and shrinking
     example_count: int = 0  # the runs while exploring: one for each new sequence
     early_end_counts: Counter[ActionKind] = field(default_factory=Counter)
     early_end_details: list[str] = field(default_factory=list)
-    lab_failure: Exception | None = None
+    lab_failure: Exception | None = None  # the error that ended the search, if any
 
     @property
     def _is_shrinking(self) -> bool:
@@ -218,7 +218,7 @@ class _SequenceRunner:
             return self._shrink_runs_needed(steps, complexity)
         if self.is_replaying:  # elections are random, so one run may not reproduce the contradiction
             return self._required_passes
-        # While exploring, each new sequence with a rollback runs once.
+        # While exploring, a sequence runs once if it has a rollback and has not passed before, even as a prefix.
         if not rolls_back_changes(steps) or self.example_count >= self._max_examples or self._pass_counts[steps]:
             return 0
         self.example_count += 1

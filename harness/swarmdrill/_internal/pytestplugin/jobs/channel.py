@@ -53,7 +53,7 @@ class _Channel:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self) -> None:
-        if self._job.is_refused:
+        if self._job.is_refused:  # an earlier lab has shown that no lab can run the request
             pytest.skip("an earlier lab could not deploy the stack")
 
     @pytest.hookimpl(wrapper=True)
@@ -70,7 +70,7 @@ class _Channel:
                 self._add_error(item.nodeid, problem)
         if self._is_worker:
             setattr(report, _RESULTS_ATTRIBUTE, pickle.dumps((job.results, job.errors)))
-            job.results, job.errors = [], []
+            job.results, job.errors = [], []  # so that the next report does not send them again
         return report
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
@@ -106,7 +106,7 @@ class _QuietOutput:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_sessionstart(self) -> None:
-        self._config.pluginmanager.set_blocked("terminaldistreporter")
+        self._config.pluginmanager.set_blocked("terminaldistreporter")  # xdist's worker status lines
 
     @pytest.hookimpl(trylast=True)
     def pytest_keyboard_interrupt(self) -> None:
@@ -115,6 +115,6 @@ class _QuietOutput:
         reporter._report_keyboardinterrupt = lambda: None
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        # `--tb=no` would remove the tracebacks from the reports too. Collection errors appear in no report.
-        if session.testscollected:
+        # Hide tracebacks only now: `--tb=no` from the start would remove them from the reports too.
+        if session.testscollected:  # otherwise keep them, because collection errors appear in no report
             self._config.option.tbstyle = "no"

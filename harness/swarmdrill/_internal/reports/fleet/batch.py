@@ -113,7 +113,7 @@ def plan_batch(jobs: Sequence[BatchJob], shard: Shard, version: str, profile: tu
     if len(jobs) < shard_count:
         error = message("shard {shard}: there are more shards than jobs ({count})", shard=str(shard), count=len(jobs))
         raise UsageProblem(error)
-    planned = partition.split_jobs({job.name: job.seconds for job in jobs}, shard_count)
+    planned = partition.split_jobs({job.name: job.seconds for job in jobs}, shard_count)  # the jobs of each shard
     requests = {job.name: sha256(job.request.encode()).hexdigest() for job in jobs}
     shard_record = ShardRecord(shard.number, partition.partition_digest(planned), planned)
     drills = tuple((job.name, job.drill) for job in jobs if job.drill)
@@ -150,9 +150,9 @@ def record_expected_drills(record: BatchRecord, jobs: Iterable[str], reports: Pa
 
     A job whose drill name is unknown is expected under its own name. A batch of only upgrades records nothing.
     """
-    if record.drills:
-        drill_by_job = {**read_expected_drills(reports), **dict(record.drills)}
-        only_in_profile = sorted(set(record.profile) - set(record.requests))
+    if record.drills:  # (job name, certificate name) pairs; upgrade jobs have none
+        drill_by_job = {**read_expected_drills(reports), **dict(record.drills)}  # an earlier batch may know other jobs
+        only_in_profile = sorted(set(record.profile) - set(record.requests))  # required, but not on the command line
         drills = {job: drill_by_job.get(job, job) for job in (*jobs, *only_in_profile)}
         expected = _ExpectedDrills("swarmdrill.expected-drills/1", drills)
         _write_atomically(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))

@@ -72,15 +72,14 @@ def version_sort_key(version: str) -> tuple[tuple[int, int, str], ...]:
 class Cell:
     """The current and the outdated trial results for one claim on one lab setup.
 
-    `expected` is the outcome that claims.toml predicts, if any. `reason` says why the claim is not checked, if so.
     A scenario's share is the fraction of its trials in which the claim held. `compared_scenarios` have enough trials to
     compare their share with the reference runs, and `deviating_scenarios` are those of them whose share differs.
     """
 
     column: Column
-    scenarios: tuple[ScenarioEvidence, ...]
-    expected: Outcome | None
-    reason: str
+    scenarios: tuple[ScenarioEvidence, ...]  # from the current trials
+    expected: Outcome | None  # the outcome that claims.toml predicts, if any
+    reason: str  # why the claim is not checked here, if it is not
     outdated_scenarios: tuple[ScenarioEvidence, ...] = ()
     deviating_scenarios: tuple[str, ...] = ()
     compared_scenarios: tuple[str, ...] = ()

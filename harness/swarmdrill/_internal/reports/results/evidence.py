@@ -16,7 +16,7 @@ from swarmdrill._internal.reports.results.records import RunRecord, ScenarioReco
 
 MAX_OBSERVATIONS_SHOWN = 3  # distinct ones per outcome, newest first; the rest are only counted
 SIGNIFICANCE_LEVEL = 0.05  # for each of the two comparisons in `outcome_rate_differs`
-# A fixed reference set, the "first campaign": all runs that started between these times, whatever they found.
+# A fixed baseline, the "first campaign": all runs that started between these times, whatever they found.
 REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T18:00:00Z", "2026-12-27T00:00:00Z"
 RunRecordPairs = Sequence[tuple[RunRecord, ScenarioRecord]]
 _DEFAULTS = {option.name: option.default for option in OPTIONS}
@@ -28,7 +28,7 @@ class TrialCounts:
 
     held: int = 0
     refuted: int = 0
-    varied: int = 0
+    varied: int = 0  # the claim's outcome varied within the one trial
     unknown: int = 0  # includes trials that failed before reaching the claim
     broken: int = 0  # no verdict, because the lab broke
     skipped: int = 0  # no verdict, because the machines lack a required capability
@@ -63,7 +63,7 @@ class DistinctObservation:
     outcome: Outcome
     comparisons: tuple[Comparison, ...]
     run: RunRecord
-    trial: int | None
+    trial: int | None  # the trial's number in that run; None if the scenario was not repeated
     trial_count: int
 
 
@@ -87,9 +87,9 @@ def outcome_rate_differs(
 ) -> bool | None:
     """Whether the claim's share in the `current` trials differs significantly from its share in earlier trials.
 
-    The earlier trials come from `stored`, which has both outdated and current ones. There are two baselines: the runs
-    that the expected outcome is based on (`reference_ids`) and, as those are often few, the first campaign (a fixed
-    period, see `REFERENCE_FROM`). Returns None if both comparisons have too few trials.
+    `current` trials ran the scenario as it is now; `stored` has outdated ones too, and supplies two baselines. One is
+    the runs that the expected outcome is based on (`reference_ids`). As those are often few, the other is all runs of
+    a fixed period, the first campaign. Either difference counts. Returns None if both comparisons have too few trials.
     """
     reference_trials = [(run, record) for run, record in stored if run.id in reference_ids]
     non_reference_trials = [(run, record) for run, record in current if run.id not in reference_ids]
@@ -129,7 +129,7 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
     no_verdict_reasons: list[str] = []
     workarounds = Counter[str]()
     for run, record in records:
-        outcome = trial_verdict(claim, record, run.engine)
+        outcome = trial_verdict(claim, record, run.engine)  # None if the trial says nothing about the claim
         counts += _count_one_trial(record, outcome)
         if outcome is Outcome.HELD:
             workarounds.update(find_workarounds_used(claim, record))
@@ -165,7 +165,7 @@ def _deciding_comparisons(claim: str, record: ScenarioRecord, outcome: Outcome) 
 
 def _count_one_trial(record: ScenarioRecord, outcome: Outcome | None) -> TrialCounts:
     if outcome is not None:
-        return TrialCounts(**{outcome.value: 1})
+        return TrialCounts(**{outcome.value: 1})  # each outcome's value is the name of its field
     if record.status == "broken":
         return TrialCounts(broken=1)
     return TrialCounts(skipped=1) if record.status == "skipped" else TrialCounts()
@@ -194,6 +194,6 @@ def rerun_command(run: RunRecord, name: str, procedure: str = "") -> str:
     options = [f"--engine={run.engine}"]
     options += [f"--{option}={value}" for option, value in setup.items() if value != _DEFAULTS[option]]
     if run.daemon_json:
-        options.append("--daemon-json=daemon.json")
+        options.append("--daemon-json=daemon.json")  # a placeholder: runs store the content, not the path
     program = ["swarmdrill", "drill"] if locations.CHECKOUT is None else [".venv/bin/pytest", "scenarios"]
     return shlex.join([*program, f"--scenario={name}", *options])

@@ -45,12 +45,12 @@ class CurrentSources:
         revision = record.revision
         if not revision and digest == first_revision.FIRST_REVISION_DIGESTS.get(scenario):
             revision = 1  # the record predates revision numbers, but ran the code that became revision 1
-        if revision and scenario in self.revisions:
+        if revision and scenario in self.revisions:  # revisions decide if both the record and the scenario have one
             is_current = revision == self.revisions[scenario]
         elif digest:
             is_current = digest == self.digests.get(scenario)
         else:
-            return EvidenceStatus.UNKNOWN
+            return EvidenceStatus.UNKNOWN  # nothing shows which code the trial ran
         if not is_current or self._has_changed_claim(record):
             return EvidenceStatus.OUTDATED
         # A digest that was looked up by commit is right only if the run's checkout had no local changes.

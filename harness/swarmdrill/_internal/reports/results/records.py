@@ -261,10 +261,10 @@ def read_run(path: Path) -> StoredRun:
             )
             raise UsageProblem(problem)
         for entry in document["scenarios"]:
-            entry["name"] = current_name(entry["name"])
-            # The earliest records omit set-up and tear-down times, and name a version change only in their verdicts.
-            entry.setdefault("lasted", entry["seconds"])
-            # `through` means that all verdicts were reached. A claim that held unexpectedly was the last verdict.
+            entry["name"] = current_name(entry["name"])  # the scenario may have been renamed since
+            entry.setdefault("lasted", entry["seconds"])  # older records lack the time with set-up and tear-down
+            # They lack `through` (all verdicts were reached). It is true if they failed because a claim held
+            # unexpectedly, as that was their last verdict. And they name a version change only in their verdicts.
             entry.setdefault("through", True if " held. Expected: " in entry["reason"] else None)
             entry.setdefault("engine", find_version_change(verdict["observed"] for verdict in entry["verdicts"]))
         # Validate as JSON: strict models accept a JSON array for a tuple, but not a Python list.

@@ -84,7 +84,7 @@ class ScenarioTrials:
             return []
         if self.is_repeated:
             return [_localized_line(self.outcome_distribution.summary_line())]
-        (trial,) = self._trial_outcomes
+        (trial,) = self._trial_outcomes  # not repeated, so there is exactly one
         factors = [
             message("{name}: {value}", name=from_stored_text(name), value=from_stored_text(value))
             for name, value in trial.factors.items()

@@ -90,7 +90,7 @@ class NodeStatus:
     logs: Mapping[str, RaftLog | None] = field(default_factory=dict)
     container_count: int = 0
     raft_events: Sequence[ElectionEvent] = ()  # since the last poll
-    objects: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)  # by log: see `digest_objects`
+    objects: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)  # like `logs`: digests by `kind/name`
     probe_counts: tuple[int, int] = (0, 0)  # how many containers answer HTTP on port 80, and how many listen there
     new_log_lines: Sequence[str] = ()  # dockerd's lines about Raft, starts and stops; all of them in the first poll
     machine_time: float = 0.0  # the Unix time of the poll, by the machine's own clock
@@ -130,7 +130,7 @@ class _StateDirectory(NamedTuple):
 
 
 class NodePoller:
-    """Polls one machine, remembering its log position and caching Raft logs between polls."""
+    """Polls one machine, remembering how much of dockerd's log it has read, and caching Raft logs between polls."""
 
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
@@ -173,7 +173,7 @@ class NodePoller:
         is_first_poll = self._dockerd_log_offset is None
         self._dockerd_log_offset = int(log_size)
         events = self._apply_dockerd_log(dockerd_lines)
-        role, leader, term = self._raft_status
+        role, leader, term = self._raft_status  # by dockerd's log; overridden below if no manager is running
         if engine_state != "runs":
             role, leader = SwarmRole.STOPPED, ""
         elif STATE_DIR_NAME not in directories:  # no live Raft log, so it is a worker or in no swarm
@@ -186,7 +186,7 @@ class NodePoller:
             term=term,
             logs={name: each.log for name, each in directories.items()},
             container_count=int(container_count),
-            raft_events=[] if is_first_poll else events,  # older events give the node's role, but are not new
+            raft_events=[] if is_first_poll else events,  # the first poll reads the whole log, so its events are old
             objects={name: each.objects for name, each in directories.items() if each.log},
             probe_counts=(probe_results.count("good"), len(probe_results)),
             new_log_lines=dockerd_lines,

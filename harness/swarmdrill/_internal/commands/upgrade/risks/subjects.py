@@ -1,6 +1,6 @@
 """Reduce services, networks, volumes and daemons to the attributes and fields that a risk rule can test.
 
-An attribute of None is unknown, so a rule possibly matches it. An empty one matches nothing.
+An attribute of None is unknown: a rule that tests it reports a possible match. An empty attribute matches nothing.
 """
 
 import posixpath
@@ -69,7 +69,7 @@ def swarm_subjects(facts: SwarmFacts, min_api: str) -> Iterator[Subject]:
                 "used": network.get("Id") in used_network_ids,
             }
             yield Subject("network", network["Name"], attributes, documents={"spec": network})
-    volumes = {each["Name"]: each for each in (*_mounted_volumes(facts), *facts.cluster_volumes)}
+    volumes = {each["Name"]: each for each in (*_mounted_volumes(facts), *facts.cluster_volumes)}  # one per name
     yield from (Subject("volume", name, {}, documents={"spec": volume}) for name, volume in volumes.items())
 
 
@@ -149,9 +149,9 @@ def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
     repository, tag, _ = split_image(container.get("Image", ""))
     env_entries = (each.partition("=") for each in container.get("Env") or ())
     api_version = {name: value for name, _, value in env_entries}.get("DOCKER_API_VERSION")
-    named_mounts = [each for each in container.get("Mounts") or () if each.get("Source")]
-    binds = [each for each in named_mounts if each.get("Type") == "bind"]
-    volumes = [each for each in named_mounts if each.get("Type") == "volume"]
+    mounts_with_source = [each for each in container.get("Mounts") or () if each.get("Source")]
+    binds = [each for each in mounts_with_source if each.get("Type") == "bind"]
+    volumes = [each for each in mounts_with_source if each.get("Type") == "volume"]
     anonymous_mounts = [each for each in container.get("Mounts") or () if not each.get("Source")]
     return {
         "image": repository,

@@ -78,7 +78,7 @@ def _copy_release(name: str, files_dir: Path) -> tuple[str, dict[str, object]]:
     """Copy a named release's files to `files_dir`, and return its version and catalogue entry."""
     release = releases.find_release(name)
     entry: dict[str, object] = {"suite": release.suite, "packages": release.packages}
-    entry["expired_release_ok"] = release.expired_release_ok
+    entry["expired_release_ok"] = release.expired_release_ok  # whether apt may use an expired Release file
     if release.repository:
         entry["repository"] = release.repository
     if release.files:
@@ -152,7 +152,7 @@ def _require_engine_files(path: Path, files_dir: Path) -> None:
             if package.read(len(_DEB_MAGIC)) != _DEB_MAGIC or "ubuntu" in each.name:
                 raise UsageProblem(message("{file} is not a Debian package", file=path / each.name))
         _require_architecture(path / each.name, built_for=each.stem.split("_")[-1])
-    if debs:
+    if debs:  # packages need no further checks; the rest is for static binaries
         return
     if missing := [name for name in _REQUIRED_BINARIES if not (files_dir / name).is_file()]:
         raise UsageProblem(message("{path} has no .deb files, and no {programs:,}", path=path, programs=missing))

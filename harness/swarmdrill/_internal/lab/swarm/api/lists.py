@@ -46,7 +46,7 @@ class ListEndpoint:
         return f"{self.resource}?{urlencode({'filters': json.dumps(values)})}"
 
     def extract_documents(self, response: Any) -> list[Document]:
-        documents = (response[self.list_key] or ()) if self.list_key else response
+        documents = (response[self.list_key] or ()) if self.list_key else response  # the API sends null for no items
         documents = [documents] if isinstance(documents, Mapping) else documents
         return [each for each in documents if self.predicate(each)]
 

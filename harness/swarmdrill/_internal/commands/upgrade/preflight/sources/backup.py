@@ -48,7 +48,7 @@ def read_backups(directories: Sequence[StateFiles], unlock_keys: Sequence[bytes]
         except (DecodeError, ValueError) as error:
             raise UsageProblem(message("the backup cannot be read: {why:;}", why=[stored.name, str(error)])) from None
 
-    backup_set = assess_backup_set(inspected, unlock_keys)
+    backup_set = assess_backup_set(inspected, unlock_keys)  # whether the backups fit together
     return SwarmFacts(
         nodes=[node_document(each, decode(each)) for each in state.of_kind(ObjectKind.NODE)],
         services=[service_document(each, decode(each)) for each in state.of_kind(ObjectKind.SERVICE)],
@@ -64,7 +64,7 @@ def read_backups(directories: Sequence[StateFiles], unlock_keys: Sequence[bytes]
 
 def facts_for_unreadable_backups(backups: Sequence[Inspection]) -> SwarmFacts:
     """Return empty facts if a backup is damaged. Raise UsageProblem if the backups are unreadable for other reasons."""
-    if any(each.fatal for each in backups):
+    if any(each.fatal for each in backups):  # `fatal` lists the damage that prevents a restore
         return SwarmFacts(nodes=(), services=(), networks=(), source=message("backup"), backups=backups)
     if any(each.locked for each in backups):
         raise UsageProblem(message("the swarm is locked: give its unlock key (--unlock-key-file, --ask-unlock-key)"))
@@ -80,13 +80,13 @@ def node_document(node: StoredObject, decoded: Document) -> Document:
         "Description": {"Hostname": node.name, "Engine": {"EngineVersion": node.details["engine"]}},
         # Reachability is not stored, but a manager that misses its heartbeats is marked as down.
         "ManagerStatus": {"Reachability": "unreachable" if node.details["state"] == "down" else "reachable"},
-        **decoded,
+        **decoded,  # the fields read from the protobuf message replace the defaults above
     }
 
 
 def service_document(service: StoredObject, decoded: Document) -> Document:
     spec = {"Name": service.name, "Labels": service.labels, **decoded.get("Spec", {})}
-    mode_settings = spec.pop("ReplicatedJob", {"Replicas": service.details.get("replicas")})
+    mode_settings = spec.pop("ReplicatedJob", {"Replicas": service.details.get("replicas")})  # moved under Mode
     mode_key = str(service.details["mode"]).title().replace(" ", "")  # "replicated job" is ReplicatedJob in the API
     spec["Mode"] = {mode_key: mode_settings}
     # SwarmKit stores the process limit in the container, but the API shows it under the resource limits.
