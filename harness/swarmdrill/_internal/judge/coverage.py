@@ -3,8 +3,7 @@ lost, excluded, not checked (no evidence either way) or not exercised (the drill
 
 A checkpoint pairs the observation after a backup or the restore with the baseline: the state at the last backup.
 A copy is the live store on one node, not a backup of it. An original is a copy as it was in the baseline.
-A store is "listed" if it is under `data:` in drill.yaml. A query is a command that prints an application's data.
-The marker is a file with random content that the drill puts in a store. A stand-in replaces an image that is missing.
+A query is a command that prints an application's data. A stand-in replaces an image that is missing.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -145,7 +144,8 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
     stable_groups = [each for each in file_groups if not is_volatile(each)]  # the application changes the others
     if not file_groups:
         return Coverage.NOT_CHECKED, message("It had no files in the baseline")
-    # A new task could recreate its own files, but not the marker or files that are older than the task (`inherited`).
+    # A new task could recreate its own files. So only two kinds prove a restore: the marker (a file with random content
+    # that the drill put in the store), and files that are older than the task (`inherited`).
     if not any(each.kind == "marker" or each.inherited for each in stable_groups):
         why = message("Its image or application may have recreated the files. List it under data.")
         return Coverage.NOT_CHECKED, why
@@ -156,7 +156,7 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
     if places:
         why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=places)
         return Coverage.NOT_CHECKED, why
-    if not any(each.kind == "file" for each in file_groups):
+    if not any(each.kind == "file" for each in file_groups):  # nothing but the marker
         return Coverage.RESTORED, message("It held only the drill's marker")
     # A task that started before its files were in place (a `late` copy) may never have loaded them.
     late_copies = [(original, copy.machine) for original, _service, copy in in_use if copy.late]
@@ -184,7 +184,7 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     service_names = data.images[image]  # the services that ran it before the disaster
     if not service_names:
         return Coverage.NOT_CHECKED, message("A stand-in ran in its place")
-    for finding in check_registry(checkpoint.baseline, checkpoint.observation):
+    for finding in check_registry(checkpoint.baseline, checkpoint.observation):  # a registry's own answer comes first
         if isinstance(finding, NotChecked) and image in data.lost_images:
             return Coverage.NOT_CHECKED, finding.why
         if isinstance(finding, Reason) and finding.subject == image:

@@ -4,9 +4,6 @@ A slot is the place of one replica, which successive tasks fill. There are three
 - a server is meant to keep running;
 - a one-shot task exits 0 and is not restarted;
 - a periodic task exits 0 and is always restarted, so the restart delay is its interval.
-
-A service's `wanted` is its replica count, and `scheduled` is how many tasks the managers still intend to run. Its
-`completed` tasks exited 0, and `rerun` has those of them that started after the backup, restore or upgrade.
 """
 
 from collections import Counter
@@ -53,16 +50,19 @@ def is_crash_looping(service: Service) -> bool:
 
 
 def is_deployed(service: Service, stable_seconds: float = 0) -> bool:
-    """Whether a new service is ready for the baseline to be observed: its tasks are stable or have finished."""
+    """Whether a new service is ready for the baseline to be observed: its tasks are stable or have finished.
+
+    `stable_seconds` is the user's minimum run time. It applies only to tasks that are not always restarted.
+    """
     is_periodic = bool(service.completed) and service.always_restarts
     if service.mode == "job" or is_periodic:
         return True
-    # Watch a likely one-shot (`may_finish`) or periodic task for longer: until it exits, it looks like a server.
+    # Until it exits, a one-shot (`may_finish`) or periodic task looks like a server. So watch it for 60 s, not 10 s.
     is_likely_to_exit = service.may_finish or service.restart_delay >= BATCH_DELAY_SECONDS
     watch_seconds = BATCH_DELAY_SECONDS if is_likely_to_exit else STABLE_SECONDS
     if service.always_restarts:
-        return len(stable_tasks(service, watch_seconds)) >= service.wanted
-    # Any of these tasks may be one-shot, so also wait for `stable_seconds`. Finished ones are no longer `scheduled`.
+        return len(stable_tasks(service, watch_seconds)) >= service.wanted  # `wanted` is the replica count
+    # Any task may be one-shot, so expect only those that the managers still intend to run (`scheduled`).
     return len(stable_tasks(service, max(watch_seconds, stable_seconds))) >= service.scheduled
 
 
@@ -82,7 +82,7 @@ def compare_service(
     finished_slots = {task.slot for task in finished_normally}
     expected = [task for task in stable_tasks(baseline_service, min_seconds=0) if task.slot not in finished_slots]
     should_have_tasks = baseline_service.wanted or baseline_service.mode == "global"
-    if should_have_tasks and not expected and not finished_normally:  # it never worked, so no task is expected
+    if should_have_tasks and not expected and not finished_normally:  # it never worked, so no task is expected below
         yield NotChecked(f"service/{name}", message("It had no stable task in the baseline"))
     stable = stable_tasks(service, baseline.stable_seconds)
     if shortfall := _find_shortfall(baseline_service, expected, stable, baseline, observation):
@@ -107,7 +107,7 @@ def _compare_periodic(
         yield Reason(Cause.SERVICE_DEGRADED, text, subject=name, evidence=(text,))
         return
     if baseline_service.restart_delay >= BATCH_DELAY_SECONDS:  # too rare to wait for, so a missing run is no failure
-        rerun_slots = {task.slot for task in service.rerun}
+        rerun_slots = {task.slot for task in service.rerun}  # tasks completed since the backup, restore or upgrade
         if len(rerun_slots) < max(baseline_service.wanted, 1):
             yield NotChecked(f"service/{name}", message("Its next run is not due before the drill ends"))
         return
@@ -154,11 +154,12 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
         parts.append(message("a task exited 0 early; if it is a one-shot task, set judge.stable_for to its run time"))
     if service.error:
         parts.append(message("last task error: {error}", error=service.error))
+    # Classify it: will Swarm start more tasks, and is the service down or only degraded?
     is_scaled_down = service.mode == "replicated" and service.wanted < expected
     has_stopped_restarting = not service.always_restarts and service.scheduled < expected
     swarm_gave_up = is_scaled_down or has_stopped_restarting
     is_between_crashes = bool(service.crashed) and not swarm_gave_up  # counts as degraded, even if no task runs now
     is_down = not service.running and not stable and not is_between_crashes  # `stable` includes periodic reruns
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
-    final_after = SETTLE_SECONDS if swarm_gave_up else None  # Swarm will start no more tasks, so stop waiting early
+    final_after = SETTLE_SECONDS if swarm_gave_up else None  # the wait for recovery ends after this many seconds
     return Reason(cause, join_messages(parts), evidence=tuple(parts), subject=name, final_after=final_after)

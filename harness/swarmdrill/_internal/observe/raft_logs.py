@@ -1,8 +1,7 @@
 """Read and compare the Raft logs on the managers' disks. The API cannot do this: it returns the leader's state.
 
 A running manager writes constantly, so a comparison polls until the logs match. Only a difference that remains at the
-timeout is a finding. A log's "fate" is how it compares with the leader's, such as alike, frozen (receives no more
-entries) or diverged. D6, R2 and R22 are claims (tested statements) in `reports/results/claims.toml`.
+timeout is a finding. D6, R2 and R22 are claims (tested statements) in `reports/results/claims.toml`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -35,7 +34,7 @@ class LogComparison:
 
     leader: str
     logs: Mapping[str, RaftLog]
-    result_by_manager: Mapping[str, ReplicaFate]
+    result_by_manager: Mapping[str, ReplicaFate]  # ALIKE, FROZEN (behind), DIVERGED, or STUCK (cannot commit)
 
     @property
     def fate(self) -> ReplicaFate:
@@ -95,7 +94,7 @@ def compare_logs(cluster: Cluster, leader: Machine, managers: Sequence[Machine])
     before = read_raft_log(leader)
     follower_logs = cluster.on_each(read_raft_log, [machine for machine in managers if machine != leader])
     after = read_raft_log(leader)
-    logs = {machine.name: follower_logs.get(machine.name, after) for machine in managers}
+    logs = {machine.name: follower_logs.get(machine.name, after) for machine in managers}  # the leader's is `after`
     fates = {
         name: ReplicaFate.ALIKE if name == leader.name else compare_with_leader(log, before, after)
         for name, log in logs.items()
@@ -166,14 +165,14 @@ def expect_matching_logs(comparison: LogComparison) -> None:
     evidence = comparison.describe()
     is_acceptable = comparison.fate in (ReplicaFate.ALIKE, ReplicaFate.FROZEN)
     what = message("every manager's log matches the leader's or is only behind it")
-    expect((), what, holds=is_acceptable, observed=evidence)
+    expect((), what, holds=is_acceptable, observed=evidence)  # `()`: no claim id
     expect(("R2",), message("all managers hold the same log"), holds=comparison.logs_match, observed=evidence)
 
 
 def _can_commit(cluster: Cluster) -> bool:
     """Whether a new config can be committed. It retries, because a leader can be replaced at any moment."""
     leader = cluster.leader()
-    name = f"entry-{read_raft_log(leader).last_index + 1}"
+    name = f"entry-{read_raft_log(leader).last_index + 1}"  # unique, because the log only grows
     try:
         create_config_with_retry(cluster, leader, name, "something that all managers get")
     except EngineRefused:  # an error other than a missing leader
@@ -195,5 +194,5 @@ def wait_for_replicated_log(cluster: Cluster) -> RaftLog:
 
 def _poll_logs_match(cluster: Cluster, leader: Machine) -> Answer[RaftLog]:
     comparison = compare_logs(cluster, leader, cluster.managers)
-    shortest = min(comparison.logs.values(), key=lambda log: log.last_index)
+    shortest = min(comparison.logs.values(), key=lambda log: log.last_index)  # the entries that all managers have
     return Done(shortest) if comparison.logs_match else NotYet(comparison.describe())

@@ -62,7 +62,7 @@ def run_backup(
     backup_paths = context.drill.keep if download else ()  # `keep` lists the paths to which the backup writes
     directory = cluster.lab.directory / "kept" / str(backup_number)  # on this host, for the download
     list_files = partial(transfer.list_files, paths=backup_paths)
-    old_files = cluster.on_each(list_files, context.roles.all_machines) if backup_paths else {}
+    old_files = cluster.on_each(list_files, context.roles.all_machines) if backup_paths else {}  # to spot new files
     # `state_before` is out of date if `before_backup` has just run the drill's steps that change its test data.
     if not state_before or context.drill.data.change:
         state_before = _read_state(context)
@@ -93,7 +93,7 @@ def _check_swarm(deployment: Deployment, backup_number: int, started_at: float, 
     """Wait for the swarm to recover from a backup, add any failures to the journal, and return the observation."""
     context = deployment.context
     stage = message("backup {number}", number=backup_number)
-    checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS
+    checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS  # a damaged workload cannot recover
     data = context.data_tracker.baseline  # the volumes' expected contents
     baseline = Baseline(deployment.baseline, context.requires_same_ids, stable_seconds=_STABLE_SECONDS, data=data)
     checkpoint = check_recovery(context, stage, create_observer(deployment, started_at), baseline, checks)

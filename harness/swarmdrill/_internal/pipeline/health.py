@@ -77,7 +77,7 @@ def read_drill_health(
         logs = docker_failures.read_engine_logs(reachable)
         crashed_names = find_crashed_machines(reachable, earlier_watcher_logs or {})
         overloaded_names = find_overloaded_machines(reachable)
-        is_partitioned = any(each.cut_off_from for each in machines)  # the peers that a machine cannot reach
+        is_partitioned = any(each.cut_off_from for each in machines)  # `cut_off_from`: the peers that it cannot reach
         # A partition that a step's own firewall rules explain is intended, and not the lab's failure.
         is_firewalled = is_partitioned and any(map(_has_firewall, reachable.machines))
         firewall_faults = {attribution.MachineFault.NETWORK} if is_firewalled else set()
@@ -122,7 +122,7 @@ def require_healthy_lab(
     if not all(map(attribution.is_timeout, reasons)):  # overload explains only timeouts, so disregard it
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
     blame = attribution.find_culprit(causes, health)
-    is_docker_blamed = blame.culprit is attribution.Culprit.DOCKER  # for a known bug, or for an engine crash
-    is_known_bug = is_docker_blamed and attribution.is_explained_by_docker(causes, health.docker)  # the bugs found
+    is_docker_blamed = blame.culprit is attribution.Culprit.DOCKER  # for a known bug (in `health.docker`) or a crash
+    is_known_bug = is_docker_blamed and attribution.is_explained_by_docker(causes, health.docker)
     if blame.culprit is attribution.Culprit.LAB or is_known_bug:
         raise LabBroken(join_messages([*blame.explanation, *findings]))

@@ -70,7 +70,7 @@ def begin_drill(config: pytest.Config) -> None:
     if not session.is_xdist_controller(config):
         config.pluginmanager.register(AllureLabels(settings), "swarmdrill-labels")
     reporting.subscribe()
-    if session.worker_id(config):
+    if session.worker_id(config):  # an xdist worker
         reporting.open_files()
         config.pluginmanager.register(Admission(settings.state_dir / "drilling"), "swarmdrill-admission")
 
@@ -88,7 +88,7 @@ def hash_scenario_sources(items: Iterable[pytest.Item]) -> None:
     """Hash the scenarios' source files right after import, because the user may edit them during the drill."""
     for item in items:
         if scenario_info_of(item):
-            source_digests.file_digest(item.path)
+            source_digests.file_digest(item.path)  # caches the digest for the results
 
 
 def prepare_host(config: pytest.Config) -> None:
@@ -127,7 +127,7 @@ def _converting_pytest_fail() -> Iterator[None]:
     """
     try:
         yield
-    except pytest.xfail.Exception:
+    except pytest.xfail.Exception:  # a subclass of the exception below
         raise
     except pytest.fail.Exception as problem:
         if not is_raised_by_test(problem):
@@ -187,7 +187,7 @@ class ScenarioWrapper:
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
         """Run the scenario under a `Judgement`, which compares its verdicts on claims with the expected ones."""
         cluster = getattr(item, "funcargs", {}).get("cluster")
-        judgement = Judgement(self._settings.engine)
+        judgement = Judgement(self._settings.engine)  # for a plain test, which declares no claims
         if info := scenario_info_of(item):
             engine = engine_label_of(item, self._settings)
             judgement = Judgement(engine, declared_claims=info.claims, claims_to_check=claims_of(item))
@@ -210,7 +210,7 @@ class ScenarioWrapper:
         except Exception:
             item.stash[session.FAILED] = True
             # Collect diagnostics from every machine now, before anything is cleaned up.
-            if cluster is not None and session.LOG_MARK in item.stash:
+            if cluster is not None and session.LOG_MARK in item.stash:  # the engine logs' position at the start
                 diagnostics.collect_diagnostics(cluster, item.stash[session.LOG_MARK])
             raise
 

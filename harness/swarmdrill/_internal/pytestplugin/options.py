@@ -142,7 +142,7 @@ def _exclude_option_values_from_paths(config: pytest.Config, args: Sequence[str]
     if not values:
         return
     guessed_paths = config.known_args_namespace.file_or_dir  # pytest's own list, which is changed in place below
-    certain_paths = list(guessed_paths)
+    certain_paths = list(guessed_paths)  # will keep only the words that cannot be option values
     for value in values:  # remove one occurrence each: the same word may also be given as a real path
         if value in certain_paths:
             certain_paths.remove(value)

@@ -51,7 +51,7 @@ def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
         if details:
             text = f"      {collapse_whitespace(localized(details[0]))}"
             # A short list leaves room for reasons that wrap.
-            max_width = width * max(1, MAX_LISTED_SCENARIOS // len(listed))
+            max_width = width * max(1, MAX_LISTED_SCENARIOS // len(listed))  # in columns, for one or more lines
             lines.append(text if display_width(text) <= max_width else f"{truncate_to_width(text, max_width - 3)}...")
     if unlisted_count := len(listed[MAX_LISTED_SCENARIOS:]):
         lines.append("  " + localized(message("and {number} more, listed above", number=unlisted_count)))
@@ -100,7 +100,7 @@ def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None, pr
         trials = f"<br>{escape(scenario.describe_trials())}" if scenario.is_repeated else ""
         lines.append(f"| {mark} | {escape(_title(scenario))}{trials} | {scenario.mean_seconds:.1f} | {details} |")
     for scenario in group_by_scenario(records):
-        if table := scenario.factor_table():
+        if table := scenario.factor_table():  # lines of preformatted text
             rows = [row.replace("```", "'''") for row in table]
             lines += ["", f"**{escape(_title(scenario))}**", "", "```text", *rows, "```"]
     if isinstance(report, Path):

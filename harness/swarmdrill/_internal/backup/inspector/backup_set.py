@@ -1,9 +1,7 @@
 """Compare the backups of several managers: are they consistent, which one is newest, and which managers have none?
 
-A backup is good if nothing prevents its restore. Its state is the swarm's objects and members, rebuilt from its Raft
-log. With autolock, the backup is locked: its state needs the unlock key, but its log's length and terms are readable.
-A term is an election's number. An entry is committed once a majority has it. `log.state` is Raft's HardState: the
-current term and the last committed index. The newest log has the highest `recency_key`: (last term, last index).
+A backup's state is the swarm's objects and members, rebuilt from its Raft log. With autolock, the backup is locked: its
+state needs the unlock key, but its log's length and terms (election numbers) are readable.
 """
 
 from collections import Counter
@@ -45,13 +43,13 @@ class BackupSet:
     """
 
     newest: str
-    twice: tuple[str, ...]  # the managers with more than one backup
+    twice: tuple[str, ...]
     of_one_swarm: bool  # all backups come from the same swarm
-    of_one_moment: bool  # the backups are consistent with each other
-    pending: int  # the number of log entries that not all backups have
-    managers: int  # the number of managers in the swarm
+    of_one_moment: bool
+    pending: int
+    managers: int
     without_backup: tuple[str, ...]
-    compared: bool  # the states were compared, not only the logs
+    compared: bool
     outcomes: tuple[str, ...]
     of_majorities: Mapping[str, tuple[str, ...]]
     differing: Mapping[str, tuple[str, ...]]
@@ -81,14 +79,15 @@ def assess_backup_set(
         return None
     inspections = [backup.inspection for backup in readable]
     logs = [backup.files.log for backup in readable]
-    newest_files, newest = max(readable, key=lambda backup: backup.files.log.recency_key)
+    newest_files, newest = max(readable, key=lambda backup: backup.files.log.recency_key)  # (last term, last index)
 
-    # Find the managers without a good backup. A locked state hides the managers, so use the Raft voters' ids too.
+    # Find the managers without a good (restorable) backup. If the newest is locked, only backed-up managers are known.
     by_node_id = {each.identity.node_id: each for each in inspections if each.identity}
     manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
     good_node_ids = {node for node, inspection in by_node_id.items() if inspection.is_good}
     without_backup = [_node_name(node, newest.state) for node in manager_ids - good_node_ids]
-    voter_ids = set() if newest.state else _voter_ids(newest_files)  # readable even in a locked snapshot
+    # Only if it is locked: add the other managers by their Raft ids, which even a locked snapshot shows.
+    voter_ids = set() if newest.state else _voter_ids(newest_files)
     voters_without_backup = voter_ids - {log.raft_id for log in logs}
     without_backup += [f"the manager with Raft id {raft_id:x}" for raft_id in voters_without_backup]
 
@@ -135,7 +134,7 @@ def _logs_agree(newest: RaftLog, logs: Collection[RaftLog]) -> bool:
     """Return whether each log is a prefix of the newest, and reaches the highest commit index of any of them."""
     # Compaction drops old entries, so compare only those that both logs still have.
     are_prefixes = all(one == other for log in logs for one, other in common_entries(log, newest))
-    highest_commit = max(log.state.commit for log in logs)
+    highest_commit = max(log.state.commit for log in logs)  # the last entry known to be stored on a majority
     return are_prefixes and all(log.last_index >= highest_commit for log in logs)
 
 
@@ -180,7 +179,7 @@ def _log_positions(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> 
     for group in groups:
         state_name = str(message("the state of {names}", names=[backup.inspection.name for backup in group]))
         for files, inspection in group:
-            log, name = files.log, inspection.name
+            log, name = files.log, inspection.name  # `log.state` is Raft's HardState, not the swarm's state
             positions[name] = LogPosition(log.state.term, log.last_term, log.last_index, log.state.commit, state_name)
     return positions
 

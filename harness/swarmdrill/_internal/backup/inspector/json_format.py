@@ -124,7 +124,7 @@ def read_statuses(file: Path) -> tuple[Status, ...]:
 def describe_changes_since(saved_statuses: Sequence[Status], backups: Sequence[Inspection]) -> Iterator[Message]:
     """Yield the differences from the saved statuses, or nothing if every backup's digest is unchanged."""
     # Pair each saved status with a current one: by digest first, then by node.
-    unpaired = [status_of(backup) for backup in backups]
+    unpaired = [status_of(backup) for backup in backups]  # the current statuses that have no saved partner yet
     without_identical_backup = []
     for saved in saved_statuses:
         if identical := next((each for each in unpaired if each.digest == saved.digest), None):

@@ -22,10 +22,10 @@ class ElectionKind(StrEnum):
     LEADER_CHANGED = "has another leader"
     LEADER_LOST = "has no leader"
     VOTED = "votes for"
-    REFUSED = "refuses its vote to"
+    REFUSED = "refuses its vote to"  # logged by the voter, like VOTED and IGNORED
     IGNORED = "ignores"
     GRANTED = "has the vote of"
-    REFUSAL = "does not have the vote of"
+    REFUSAL = "does not have the vote of"  # logged by the candidate, like GRANTED
     HIGHER_TERM = "learns of a higher term"
     STEPPED_DOWN = "steps down: no majority answers"
     CONFLICT = "replaces entries by the leader's"

@@ -101,7 +101,7 @@ def draw_figure(measured: Sequence[MeasuredOdds], trials: int) -> Figure:
 
 
 def _plot_settings() -> AbstractContextManager[None]:
-    return mpl.rc_context(
+    return mpl.rc_context(  # keep text as text, and fix the salt so that SVG ids are reproducible
         {"svg.fonttype": "none", "svg.hashsalt": "restore-odds", "font.size": 10, "text.color": _DARK_COLOR}
     )
 

@@ -45,10 +45,10 @@ class SimulatedCluster:
 
     def __init__(self, replicas: Mapping[str, Replica], rng: random.Random, timing: SimulationTiming) -> None:
         self.now = 0.0  # in seconds since the earliest possible start
-        self.first_candidate = ""
+        self.first_candidate = ""  # the first manager to stand for election
         self.panic_messages: dict[str, str] = {}  # by manager; these have crashed and stay down
         self.replicas = dict(replicas)
-        self._down: set[str] = set()
+        self._down: set[str] = set()  # stopped on purpose, by `stop`
         self._rng = rng
         self._timing = timing
         self._events: list[tuple[float, int, Callable[[], None]]] = []  # a heap of (time, tie-breaker, callback)

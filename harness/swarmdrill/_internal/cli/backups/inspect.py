@@ -46,7 +46,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     now = datetime.now(UTC)
     keys = unlock.parse_keys(unlock.read_key_text(arguments))
     find_violations = _read_policy_check(arguments)
-    directories, read_errors = read_backup_arguments(arguments, keys)
+    directories, read_errors = read_backup_arguments(arguments, keys)  # each backup's files, not yet decoded
     if not directories:
         raise read_errors[0]
     backups = [inspect(directory, now, unlock_keys=keys) for directory in directories]
@@ -99,7 +99,7 @@ def _rewind_to_entry(
                 why = message("that entry was compacted into a snapshot")
             note = Finding(Weight.NOTE, what, why)
             rewound.append(replace(backup, state=None, findings=(*backup.findings, note)))
-    if len(problems) == len(backups):
+    if len(problems) == len(backups):  # none has that entry
         raise UsageProblem(problems[0])
     return rewound
 

@@ -34,7 +34,7 @@ def restore(
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))
         return _with_unknown_verdict(offline_result, [why]), ExitStatus.LAB_BROKE
-    config_notes = daemon_json.load_daemon_config(run_settings).dropped_keys_message
+    config_notes = daemon_json.load_daemon_config(run_settings).dropped_keys_message  # keys that the lab ignores
     offline_result = replace(offline_result, notes=(*offline_result.notes, *config_notes))
     keys_by_address = {each.address: unlock.find_matching_key(key_text, each.files) for each in plan.members}
     request = VerifyJob(plan, images, keys_by_address, uncommitted_object_ids(plan, unlock.parse_keys(key_text)))
@@ -43,13 +43,13 @@ def restore(
     for error in job.errors:
         if error.bad_request:
             raise UsageProblem(error.message)
-    result = offline_result
+    result = offline_result  # stands if the lab returns nothing
     if job.results:
         lab_result = job.results[0]
         observations = write_recordings(settings.reports_dir, [lab_result.recording])
         result = _with_lab_results(replace(offline_result, observations=observations), lab_result)
     if not job.results or job.errors or status != ExitStatus.GOOD:
-        # The scenario reports a bad backup in its result, not by failing. So pytest's failure is not a verdict.
+        # The run went wrong: a bad backup would be a result, not a pytest failure. So never exit with GOOD or FAILED.
         looks_like_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
         result = _with_unknown_verdict(result, [launcher.explain_missing_result(job, run_settings)])
         return result, ExitStatus.LAB_BROKE if looks_like_verdict else status
@@ -61,7 +61,7 @@ def find_image_archives(arguments: argparse.Namespace) -> tuple[Path, ...]:
     if not arguments.images:
         return ()
     path = Path(arguments.images)
-    images = (path,) if path.is_file() else tuple(sorted(path.glob("*.t*")))
+    images = (path,) if path.is_file() else tuple(sorted(path.glob("*.t*")))  # .tar, .tar.gz, .tgz and the like
     if not images:
         raise UsageProblem(message("--images {directory}: no image archives found", directory=arguments.images))
     require_loadable(images)
@@ -71,7 +71,7 @@ def find_image_archives(arguments: argparse.Namespace) -> tuple[Path, ...]:
 def _with_unknown_verdict(result: Verification, reasons: Sequence[Message]) -> Verification:
     problems = (*result.problems, *reasons)
     causes = (*result.unknown_causes, *reasons)
-    verdict = BackupVerdict.from_findings((), unknown_causes=reasons)
+    verdict = BackupVerdict.from_findings((), unknown_causes=reasons)  # UNKNOWN
     return replace(result, verdict=verdict, problems=problems, unknown_causes=causes)
 
 

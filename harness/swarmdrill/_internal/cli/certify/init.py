@@ -83,7 +83,7 @@ def _build_draft(arguments: argparse.Namespace) -> Draft:
     if len(files_per_stack) > 1:
         raise UsageProblem(message("With --from-context, name the files of at most one stack."))
     swarm = read_swarm_snapshot(client.client_path(), arguments.from_context)
-    engine = match_drill_engine(swarm.engine)
+    engine = match_drill_engine(swarm.engine)  # the lab's engine version for the swarm's
     stack_files = files_per_stack[0] if files_per_stack else ()
     draft = from_swarm.draft_from_swarm(swarm, engine.name, stack_files, process_environment())
     if engine.warning:
@@ -112,7 +112,7 @@ def _create_missing_files(files: Mapping[str, str]) -> None:
     for name, text in files.items():
         if not os.path.lexists(name):
             Path(name).parent.mkdir(exist_ok=True)
-            Path(name).touch(0o777 if text.startswith("#!") else 0o666, exist_ok=False)
+            Path(name).touch(0o777 if text.startswith("#!") else 0o666, exist_ok=False)  # scripts are executable
             Path(name).write_text(text, encoding="utf-8", errors="replace", newline="\n")
 
 
@@ -126,7 +126,7 @@ def _summarize_draft(drill: Drill, draft: Draft) -> Iterator[Message]:
 
 
 def _next_steps(procedure: Procedure, existing_files: list[str], *, had_gitignore: bool) -> Iterator[Message]:
-    if len(existing_files) < len(procedure.files):
+    if len(existing_files) < len(procedure.files):  # at least one file was written
         yield message(
             "Wrote a backup procedure for production to {directory}/. Its settings are in {file}.",
             directory=DIRECTORY,

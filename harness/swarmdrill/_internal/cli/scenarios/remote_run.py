@@ -1,9 +1,7 @@
 """Run a drill on remote hosts with pytest-xdist.
 
-The workers, which xdist calls nodes, send their results to the local pytest process (the controller). A host's workers
-share one SSH connection; `gateway.spec.via` is the name of that host. A host is lost if its connection is gone, and
-unfit if it answers but cannot run drills. A spare replaces a worker of a lost or unfit host, on another host.
-xdist's `dsession` plugin runs the session. An execnet gateway connects to one host or worker, and a group holds them.
+The workers, which xdist calls nodes, send their results to the local pytest process (the controller). A host is lost if
+its connection is gone, and unfit if it answers but cannot run drills. Either way, it is dropped from the run.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -50,12 +48,12 @@ class RemoteWorkersPlugin:
         self._hosts = [each.host for each in hosts]
         self.places = {each.host.name: each.host_facts for each in hosts}  # facts by host name, stored in the results
         self.given_up = dict(lost_hosts)  # why each host was dropped, by name
-        self._lost_hosts: set[str] = set()
-        self._unfit_hosts: set[str] = set()
+        self._lost_hosts: set[str] = set()  # their connection is gone
+        self._unfit_hosts: set[str] = set()  # they answer, but cannot run drills
 
         self._leases: dict[object, WorkerLease] = {}  # a worker's lease expires if its heartbeats stop
         self._unfit_reason_by_worker: dict[object, str] = {}  # sent by a worker just before it quits
-        self._spares: set[object] = set()
+        self._spares: set[object] = set()  # workers started on another host, to replace those of a dropped host
         self._next_worker_is_spare = False  # set when a worker dies, and read when its replacement is configured
         self._has_dead_worker = False
 
@@ -78,7 +76,7 @@ class RemoteWorkersPlugin:
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         """Patch xdist so that a lost worker is replaced on a host that is still available."""
-        if dsession := session.config.pluginmanager.get_plugin("dsession"):
+        if dsession := session.config.pluginmanager.get_plugin("dsession"):  # xdist's plugin that runs the session
             dsession._clone_node = partial(self._replace_worker, dsession._clone_node)
 
     @pytest.hookimpl(optionalhook=True)
@@ -88,11 +86,11 @@ class RemoteWorkersPlugin:
     @pytest.hookimpl(optionalhook=True, trylast=True)
     def pytest_configure_node(self, node: Any) -> None:
         """Give a worker its options, its heartbeat lease and a channel for its results."""
-        channel = node.gateway.newchannel()
+        channel = node.gateway.newchannel()  # a gateway is execnet's connection to one worker or host
         collection_path = node.workerinput.get(plugins.COLLECTED_FILE_KEY, "")  # receives the list of scenarios
-        host = node.gateway.spec.via
+        host = node.gateway.spec.via  # the name of the worker's host, whose workers share one SSH connection
         # If the host hangs, kill its SSH connection so that it is handled as lost.
-        ssh_process = node.gateway._group[host]._io
+        ssh_process = node.gateway._group[host]._io  # `_group` holds all gateways, by name
         self._leases[node] = WorkerLease(ssh_process.kill, self._heartbeat_seconds)
         channel.setcallback(partial(self._receive, node, channel, collection_path), endmarker=_CHANNEL_CLOSED)
         node.workerinput |= {
@@ -172,14 +170,14 @@ class RemoteWorkersPlugin:
                 pytest.exit(NO_HOST_LEFT_MESSAGE)  # no worker remains to take over an unfit host's scenarios
             return
         self._has_dead_worker = True
-        host, group = node.gateway.spec.via, node.gateway._group
+        host, group = node.gateway.spec.via, node.gateway._group  # the host's name, and all gateways
         if node in self._unfit_reason_by_worker:
             self._drop_unfit_host(host, self._unfit_reason_by_worker[node])
         elif host not in self._lost_hosts:
             if _is_connected(group[host]):
                 return  # only the worker died, so xdist replaces it on the same host
             self._drop_lost_host(host, group)
-        node.lost = True  # read by `is_lost`
+        node.lost = True  # its host was dropped, whether lost or unfit; read by `is_lost`
         self._next_worker_is_spare = True
 
     def _drop_unfit_host(self, name: str, reason: str) -> None:
@@ -208,7 +206,7 @@ class RemoteWorkersPlugin:
         unusable_hosts = self._lost_hosts | self._unfit_hosts
         if usable_hosts := [name for name in self.places if name not in unusable_hosts]:  # `places` has every host
             return usable_hosts[len(self._spares) % len(usable_hosts)]  # each new spare advances the rotation
-        workers = self._xdist_session()._active_nodes
+        workers = self._xdist_session()._active_nodes  # a live worker on an unfit host may still finish its scenario
         if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
             pytest.exit(NO_HOST_LEFT_MESSAGE)
         return None

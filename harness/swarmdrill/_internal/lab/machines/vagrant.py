@@ -124,7 +124,7 @@ def recreate_machines(lab: Lab, machines: Sequence[str], clock: Clock) -> None:
         timeout = _boot_timeout_seconds(plan, len(machines))
         _run_vagrant(lab, clock, timeout, "up", lambda client: client.recreate(machines, plan.provider))
     names = " ".join(machines)
-    trace.emit_command_finished(
+    trace.emit_command_finished(  # record the equivalent shell command for the report
         "host",
         f"vagrant destroy --force {names} && vagrant up {names}",
         exit_status=0,
@@ -154,7 +154,7 @@ def rebuild(lab: Lab, machines: Sequence[str], plan: Plan, clock: Clock) -> None
 def _run_vagrant(
     lab: Lab, clock: Clock, timeout_seconds: float, verb: str, call: Callable[[_TimedVagrant], object]
 ) -> None:
-    timeout_seconds = clock.seconds(timeout_seconds)
+    timeout_seconds = clock.seconds(timeout_seconds)  # applies the lab's time scale
     if vagrant.get_vagrant_executable() is None:
         raise UsageProblem(message("Vagrant is missing: run `{setup}`", setup=suggest_command("setup")))
     lab.directory.mkdir(parents=True, exist_ok=True)

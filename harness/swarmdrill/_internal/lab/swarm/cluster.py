@@ -48,11 +48,7 @@ systemctl start containerd"""
 
 
 class Cluster:
-    """A lab's machines and their swarm. `client_machine` is the optional client machine, which is not a swarm node.
-
-    `has_workload_image` says whether the machines come with `WORKLOAD_IMAGE`. `daemon_json` is the configuration that
-    each new machine gets; empty for Docker's defaults.
-    """
+    """A lab's machines and their swarm."""
 
     def __init__(
         self,
@@ -60,9 +56,9 @@ class Cluster:
         clock: Clock,
         hypervisor: LabHypervisor,
         *,
-        brings_workload: bool,
-        outside: Machine | None = None,
-        daemon_json: str = "",
+        brings_workload: bool,  # the machines come with `WORKLOAD_IMAGE`
+        outside: Machine | None = None,  # the client machine, which is not a swarm node
+        daemon_json: str = "",  # the configuration that each new machine gets; empty for Docker's defaults
     ) -> None:
         self.machines = tuple(machines)
         self.hypervisor = hypervisor
@@ -78,7 +74,7 @@ class Cluster:
             raise LabBroken(message("lab {directory!r} is not up: run `swarmdrill up`", directory=lab.directory.name))
         plan = lab.plan()
         clock = Clock(clock.scale * plan.pace)  # `pace` is the lab's factor for slow machines
-        docker_client = hosts.host_of_lab(lab).client
+        docker_client = hosts.host_of_lab(lab).client  # the Docker CLI on this host
         machines = []
         for node in plan.nodes:
             shell = Shell(node.name, SshConnection(node.name, lab.ssh_config), clock)
@@ -261,7 +257,7 @@ class Cluster:
         try:
             images = engine.listed(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
         except DaemonError as problem:
-            error = read_start_error(machine) if self.daemon_json else ""
+            error = read_start_error(machine) if self.daemon_json else ""  # the user's daemon.json may stop dockerd
             if error:
                 return Never(message("Docker does not start on {machine}: {words}", machine=machine, words=error))
             return NotYet(message("{engine} reports: {short}", engine=engine, short=short_error(problem.stderr)))

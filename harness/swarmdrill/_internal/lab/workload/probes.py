@@ -83,7 +83,7 @@ class ProbeService:
     name: str
     network: str
     port: int | None = None
-    _tasks: dict[str, ServingTask] = field(default_factory=dict, repr=False, compare=False)
+    _tasks: dict[str, ServingTask] = field(default_factory=dict, repr=False, compare=False)  # a cache, by container id
 
     @classmethod
     def create(cls, cluster: Cluster, name: str, network: str, *, published: bool = True) -> "ProbeService":
@@ -204,13 +204,13 @@ class ProbeService:
     def _probe_all(self, cluster: Cluster, probe: Probe) -> Mapping[str, ProbeProblems]:
         """Run `probe` on every machine, and return each one's problems by name."""
         running = cluster.on_each(self.tasks_on, cluster.machines)
-        if not all(running.values()):
+        if not all(running.values()):  # probe only once every machine has a task
             no_task = ProbeProblems(service_without_task=self.name)
             return {name: ProbeProblems() if local_tasks else no_task for name, local_tasks in running.items()}
         tasks = [task for local_tasks in running.values() for task in local_tasks]
 
         def find_problems(machine: Machine) -> ProbeProblems:
-            addresses = set(probe(machine, running[machine.name][0], tasks))
+            addresses = set(probe(machine, running[machine.name][0], tasks))  # from inside the machine's first task
             unreachable = dict.fromkeys(task.machine for task in tasks if task.address not in addresses)
             stale = sorted(addresses - {task.address for task in tasks})
             return ProbeProblems(unreachable_peers=tuple(unreachable), stale_addresses=tuple(stale))
@@ -307,7 +307,7 @@ def _run_in_task(
     timed_out = bool(timeout_seconds) and result.exit_status in TIMEOUT_STATUSES
     if timed_out and not result.stdout:
         raise ProbeTimeout(machine.name)
-    if result.exit_status in (0, empty_status) or timed_out:
+    if result.exit_status in (0, empty_status) or timed_out:  # the output from before a timeout still counts
         return result.stdout.splitlines()
     if result.exit_status in NO_PROGRAM_STATUSES:
         text = message("cannot probe from the task on {machine}: {words}", machine=machine, words=result.stderr.strip())

@@ -51,7 +51,7 @@ def list_service_tasks(machine: Machine, name: str) -> tuple[TaskView, ...]:
     reply = machine.engine.docker("inspect", "--type", "task", "--format", _TASK_FORMAT, *ids, why=why)
     errors = reply.stderr.splitlines()
     only_missing_tasks = bool(errors) and all(_TASK_GONE.search(error) for error in errors)
-    if not only_missing_tasks:
+    if not only_missing_tasks:  # a task that vanished after the listing is no error
         reply.or_raise()
     return tuple(TaskView(*line.split()) for line in reply.stdout.splitlines())
 

@@ -4,7 +4,6 @@
 - The originals are the copies that the last backup should have saved. The baseline describes them at that time.
 - A marker is a file with random content, added to each original before a backup, to show which one was restored.
 - A query is a command from `data.queries` in drill.yaml, whose output must survive the restore.
-- A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
 """
 
 import copy as copying
@@ -49,11 +48,11 @@ class DataTracker:
         self.lost_images = frozenset[str]()  # set by a disaster that destroys images
         self._declared = declared
         self._scanner = Scanner((), (), declared.data.ignore, directory)  # `start` adds the stores and services
-        self._original_manifests: dict[_Place, ReferenceManifests] = {}  # from earlier scans
+        self._original_manifests: dict[_Place, ReferenceManifests] = {}  # each original's file lists, to compare with
         self._latest_scans: Mapping[_Place, Scan] = {}
         self._wiped_places: set[_Place] = set()
         self._has_data_to_check = False  # any store or query
-        self._has_run_custom_disaster = False
+        self._has_run_custom_disaster = False  # one that drill.yaml defines by its own steps
         self.is_damaged = False  # set by `before_restore` if data was lost
         self._unseeded_results: Mapping[str, QueryResult] | None = None  # the queries' output before `seed` wrote data
         self._containers_before_restore = frozenset[str]()  # the ids of those that used a store when the restore began
@@ -75,6 +74,7 @@ class DataTracker:
         # Only long-running services count as users of a store: a short-lived task may run on any node at any time.
         services = observation.services or {}
         long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
+        # A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
         checked_stores = [each for each in self.baseline.stores if each.compares_files or each.policy == "query"]
         self._scanner = replace(self._scanner, stores=checked_stores, services=long_running)
         self._has_data_to_check = bool(checked_stores or self._declared.data.queries)
@@ -125,7 +125,7 @@ class DataTracker:
         """Add the markers, and return each original's store and scan."""
         self._scan(cluster, also_mark=())  # marks only the copies that a task mounts, and reveals the other originals
         stores = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
-        unmounted = [place for place in stores if not self._latest_scans[place].copy.services]
+        unmounted = [place for place in stores if not self._latest_scans[place].copy.services]  # no task uses them
         if any(stores[place].policy == "files" for place in unmounted):  # these originals have no marker yet
             self._scan(cluster, also_mark=unmounted)
         return {place: (stores[place], self._latest_scans[place]) for place in stores if place in self._latest_scans}
@@ -172,8 +172,9 @@ class DataTracker:
         self._containers_before_restore = frozenset(id_ for scan in scans for id_ in scan.owner_ids)
         # Pair each baseline query with its current result, even if its task has moved to a replacement machine.
         old_name_by_new = {new: old for new, (old, _address) in roles.predecessors.items()}
-        baseline = Baseline(Observation({}), former=old_name_by_new, data=self.baseline)
+        baseline = Baseline(Observation({}), former=old_name_by_new, data=self.baseline)  # for the pairing only
         current = {key: find_counterpart(key, results, baseline) for key in self.baseline.queries}
+        # Find what the disaster changed: first the queries' output, then each store's copies.
         comparable = {key: old for key, old in self.baseline.queries.items() if not old.problem and current[key]}
         changed_queries = [old for key, old in comparable.items() if not matches_baseline(old, current[key])]
         surviving_machines: dict[str, tuple[str, ...]] = {}  # by store, the machines whose original is still in place
@@ -200,12 +201,12 @@ class DataTracker:
         place = store.name, original.machine
         new_name_by_old = {old: new for new, (old, _address) in roles.predecessors.items()}
         current_machine = new_name_by_old.get(original.machine, original.machine)
-        if store.is_anonymous and not self._is_same_volume(original):
+        if store.is_anonymous and not self._is_same_volume(original):  # it vanished with its task
             return False
         if current_machine in roles.replacement_names or place in self._wiped_places:  # the disaster destroyed the copy
             return self._is_supplied_by_lab(store, original.machine, current_machine)
         if self._has_run_custom_disaster and self._is_copy_damaged(store, original.machine, changed_queries):
-            if place in self._original_manifests:
+            if place in self._original_manifests:  # remember what the damaged copy looked like
                 manifest = self._latest_scans[place].manifest
                 self._original_manifests[place] = replace(self._original_manifests[place], after_damage=manifest)
             return False
@@ -214,7 +215,7 @@ class DataTracker:
 
     def _is_copy_damaged(self, store: Store, machine: str, changed_queries: Collection[QueryResult]) -> bool:
         """Whether a custom disaster changed the copy's files, or the output of a query that may read it."""
-        # Writes after `tasks_created_at` are excused as the application's, so infinity makes the disaster's count.
+        # `compare` excuses writes after `tasks_created_at` as the application's. With infinity, none is excused.
         scan = replace(self._latest_scans[store.name, machine], tasks_created_at=math.inf)
         file_groups = self._compare_copy(scan).files.get(machine, ())  # files that were changing anyway are excused
         has_changed_query = any(_may_read_copy(query, store, machine) for query in changed_queries)
@@ -279,7 +280,7 @@ class DataTracker:
             for (store, node), manifests in self._original_manifests.items()
             if store == scan.copy.store and scan.manifest
         }
-        # Either a container that uses the copy predates the restore, or it started before the marker was restored.
+        # Data is late if a container that uses it predates the restore, or started before the marker was restored.
         has_unrestarted_task = bool(scan.owner_ids & self._containers_before_restore)
         is_late = has_unrestarted_task or summarize_manifest(scan.manifest).marker_created_at >= scan.started_at
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
@@ -328,7 +329,7 @@ def _is_trivial_query(
         if any(_may_read_copy(original, store, machine) for store, machine in destroyed):
             return True  # the output is the same although its data is gone
     # The disaster gave no evidence either way, so compare with the output before the drill wrote any data.
-    baseline = Baseline(Observation({}), data=data)
+    baseline = Baseline(Observation({}), data=data)  # only a wrapper for `find_counterpart`
     return unseeded_results is None or matches_baseline(original, find_counterpart(key, unseeded_results, baseline))
 
 

@@ -1,9 +1,7 @@
 """Run the user's backup under each injected fault, and again after it. Save the files for the later restore tests.
 
 A fault, such as a full disk, lasts for a whole backup. The exception is a signal, which is sent at one moment and can
-miss the backup. A trial is the test of one fault; its `doubts` say why its result cannot be trusted. The destinations
-are the places that store backups. A restore point is a record of the swarm, with which a restore is later compared.
-The `problems` of an assessment are its `failures` or, if it has none, the required checks that could not be made.
+miss the backup. A trial is the test of one fault; its `doubts` say why its result cannot be trusted.
 """
 
 import time
@@ -51,7 +49,7 @@ _MAX_SIGNAL_ATTEMPTS = 3  # a small file is written in milliseconds, so a signal
 class SwarmContents:
     """The swarm's objects and data at the start of a backup, which a restore of that backup must bring back."""
 
-    restore_point: RestorePoint
+    restore_point: RestorePoint  # a record of the swarm, with which a restore is later compared
     data: DataTracker
 
 
@@ -60,7 +58,7 @@ class GoodBackup:
     """A backup that worked. `files` is everything in the destinations after it, and `new_files` those that it wrote."""
 
     contents: SwarmContents
-    files: SavedFiles
+    files: SavedFiles  # the destinations are the places that store backups
     new_files: Sequence[StoredFile]
 
 
@@ -90,7 +88,7 @@ class BackupRunner:
         self.blocked_reason: Message = NO_MESSAGE  # why no more faults can be tested
         self.is_swarm_running = True
         self._is_last_backup_good = False
-        self._last_fault: Fault | None = None
+        self._last_fault: Fault | None = None  # the fault of the latest trial
 
     def run_without_fault(self) -> tuple[BackupObservation, tuple[Message, ...]]:
         """Change the data and run a backup. Return its observation, and any lab failures that may explain a bad one."""
@@ -111,7 +109,7 @@ class BackupRunner:
             if not injection.miss_reason:  # the fault hit the backup
                 return self._finish_trial(fault, injection, backup, restore_point, first_step_index)
             # The signal missed, so this was an ordinary backup: it must have worked, and becomes the last good one.
-            if problems := assess_backup(backup).problems:
+            if problems := assess_backup(backup).problems:  # failures, or else required checks that could not be made
                 doubt = message("The backup failed before any signal was sent: {why}", why=problems[0])
                 return FaultTrial(fault, doubts=(doubt,), backup=backup), None
             self._add_good_backup(restore_point, previous_listing=self.good_backups[-1].files.listing)
@@ -148,7 +146,7 @@ class BackupRunner:
         """Repair the swarm if the trial's last backup left it unhealthy. Set `blocked_reason` if that fails."""
         self._last_fault = trial.fault
         backup = trial.next_backup or trial.backup
-        if backup and backup.swarm and backup.swarm.assess().problems:
+        if backup and backup.swarm and backup.swarm.assess().problems:  # `swarm`: its check after that backup
             self._operator.repair(backup.swarm.observation)
             self.is_swarm_running = not check_running(self._deployment, time.time()).assess().problems
         if not self.is_swarm_running:
@@ -193,7 +191,7 @@ class BackupRunner:
         """Run the backup under `fault`, and return the last run. Repeat it while it fails but leaves files behind: the
         procedure's retention may count those as backups, and delete the last good one after a few such nights.
         """
-        max_runs = 1 if fault in (Fault.INTERRUPTED, Fault.KILLED) else _MAX_BACKUPS_UNDER_FAULT
+        max_runs = 1 if fault in (Fault.INTERRUPTED, Fault.KILLED) else _MAX_BACKUPS_UNDER_FAULT  # the two signals
         for run_number in range(1, max_runs + 1):
             previous_listing = self._listing
             injection, backup = self._run_under_fault(fault, inject)

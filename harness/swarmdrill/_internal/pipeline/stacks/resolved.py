@@ -45,7 +45,7 @@ class ResolvedStack(ComposeFile):
     def __init__(
         self, sources: Sequence[YamlFile], variables: Mapping[str, str], model: Model, errors: Sequence[Message] = ()
     ) -> None:
-        super().__init__(replace(sources[0], data=model, root=None), variables)
+        super().__init__(replace(sources[0], data=model, root=None), variables)  # `root`: no YAML nodes
         self.sources, self.errors = tuple(sources), errors
 
     def expand_variables(self, value: object) -> str:
@@ -74,9 +74,9 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
         text = message("{name} is not set. Export it, or add it to `variables` in the drill file.", name=name)
         errors.append(use.file.error_at(use.key_path, text).message)
     placeholders = choose_placeholders(sources, variables) if unset_variables else {}  # to find the other errors too
-    values = {**variables, **placeholders}
+    values = {**variables, **placeholders}  # a placeholder stands in for each unset variable
     try:
-        model = _resolve_with_docker(sources, values)
+        model = _resolve_with_docker(sources, values)  # None if the client is missing or too old
     except UsageProblem as problem:
         model, errors = None, [*errors, problem.message]
     try:
@@ -119,7 +119,7 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
         # Either the stack is invalid or the client lacks `stack config`. Only a client that has it lists this option.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
             raise UsageProblem(_describe_rejection(sources, result.stderr))
-    if len(sources) > 1:
+    if len(sources) > 1:  # no usable client, and `_resolve_without_docker` cannot merge files
         text = message("Override files need Docker CLI 23.0 or later. Upgrade the CLI, or merge the files.")
         raise sources[1].error_at((), text)
     return None
@@ -212,7 +212,7 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
             as_written = file.texts.get(key_path, "")  # Docker reads a leading zero, as in the file mode 0440, as octal
             return int(as_written, 8) if re.fullmatch("0[0-7]+", as_written) else value
         text = interpolate(value, variables)
-        return text if text == value else _convert_interpolated(text, key_path)
+        return text if text == value else _convert_interpolated(text, key_path)  # only if a variable was replaced
 
     model: Model = convert(file.data, ())
     directory = file.path.parent

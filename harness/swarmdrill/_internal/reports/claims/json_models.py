@@ -1,7 +1,8 @@
 """Define the models of `claims.json`, from which `claims.schema.json` is generated.
 
 A claim is a public statement about Swarm, a `trouble` is a known issue, and a trial is one run of a scenario that
-checks either. The report is a matrix with a row per claim and a column per lab setup.
+checks either. The report is a matrix with a row per claim and a column per lab setup. A trial is current until its
+scenario or claim is changed; after that it is outdated. Each claim has an expectation: the outcome that it should have.
 """
 
 from collections.abc import Mapping
@@ -64,7 +65,7 @@ class Summaries:
     """The summaries of claims and of known issues."""
 
     claim: Summary
-    trouble: Summary
+    trouble: Summary  # known issues
 
 
 @dataclass(frozen=True, config=IGNORE_UNKNOWN_FIELDS)
@@ -82,7 +83,7 @@ class SightingEntry:
     outcome: Outcome
     times: Annotated[int, Field(description="Number of trials with this observation.", ge=1)]
     run: Annotated[Text, Field(description="Id of the newest run that has it.")]
-    trial: int | None
+    trial: int | None  # the trial's number in that run, if the scenario was repeated
     verdicts: tuple[ComparisonEntry, ...]
 
 
@@ -90,6 +91,7 @@ class SightingEntry:
 class ScenarioEntry:
     """All trials of one scenario in one column."""
 
+    # A "case" is one set of pytest parameters, as in `restore-one[leader]`.
     name: Annotated[Text, Field(description="The scenario's id, with the case of its parameters.")]
     title: Text
     counts: CountsEntry
@@ -106,7 +108,7 @@ class CellEntry:
 
     engine: Text
     provider: Text
-    finding: CellFinding
+    finding: CellFinding  # held, refuted, varied or not checked
     expected: Outcome | None
     unexpected: bool
     depends_on_scenario: Annotated[bool, Field(description="The result differs between scenarios, but not within one.")]
@@ -133,7 +135,7 @@ class SourceEntry:
 class WrittenEntry:
     """The provenance of an expectation. Unknown text fields are empty."""
 
-    since: Text
+    since: Text  # the date on which the expectation was written
     commit: Text
     hindsight: Annotated[bool, Field(description="The expectation was written after the observation.")]
     runs: Annotated[tuple[Text, ...], Field(description="Ids of the stored runs that it rests on.")]
@@ -150,7 +152,7 @@ class ClaimEntry:
     source: SourceEntry
     because: Annotated[Text, Field(description="Rationale for the expectation.")]
     out_of_reach: Annotated[Text, Field(description="Why no scenario can check it, else empty.")]
-    written: WrittenEntry
+    written: WrittenEntry  # when, and on what evidence, the expectation was written
     never_varied: Annotated[bool, Field(description="Expected to vary, but all stored runs have the same outcome.")]
     finding: CellFinding
     unexpected: bool
@@ -168,11 +170,11 @@ class RunEntry:
     engine: Text
     managers: Number
     workers: Number
-    swarmdrill: Text
+    swarmdrill: Text  # its version
     host: HostRecord
     scenarios: Annotated[Number, Field(description="How many scenario runs it has.")]
     failed: Number
-    broken: Number
+    broken: Number  # scenario runs in which the lab itself failed
     commit: Annotated[Text, Field(description="The swarmdrill commit; empty if unknown.")]
     today: Annotated[Number, Field(description="Number of its scenario runs that are current.")]
 

@@ -1,8 +1,7 @@
 """Render the claims matrix as Markdown: a row per claim (a statement about Swarm), and a column per lab setup.
 
 A trial is one run of a scenario, and is outdated if the scenario or claim has changed since. Evidence is the trials
-that reached a verdict. The ledger lists every stored run, and `matrix.runs` only those with current evidence.
-A cell is one claim on one lab setup. A version change is a setup in which the engine is upgraded or downgraded.
+that reached a verdict. A cell is one claim on one lab setup.
 Each claim has an expected outcome (held, refuted or varies). `_LEGEND` explains how results are compared with it.
 """
 
@@ -62,7 +61,7 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     is_default_procedure = matrix.procedure == PROCEDURES[0]
     hint = " Select another with: `--procedure`." if is_default_procedure else ""
     lines = [f"- **Procedure: {escape_text(matrix.procedure)}.** Only its results are shown.{hint}"]
-    other_procedures = runs.describe_other_procedures(matrix.ledger, matrix.procedure)
+    other_procedures = runs.describe_other_procedures(matrix.ledger, matrix.procedure)  # `ledger`: all stored runs
     if other_procedures:
         lines.append(f"- **Left out:** {escape_text(other_procedures)}.")
     for kind, heading in labels.HEADINGS.items():
@@ -74,7 +73,7 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     uncompared = labels.describe_uncompared(matrix)  # a sentence on varying claims that have too few trials to judge
     line = f"- **Unexpected: {len(unexpected)}** of {checked_count} that were checked.{links} {uncompared}"
     lines.append(line.rstrip())
-    if matrix.runs:
+    if matrix.runs:  # the runs with current evidence
         reasons = " [Current ones, with reasons](#trials-that-failed-or-broke)." if matrix.failures else ""
         lines.append(f"- **{labels.describe_failures(matrix)}.**{reasons}")
     if never_varied_rows := [row for row in matrix.rows if row.never_varied]:
@@ -84,21 +83,21 @@ def _summary_lines(matrix: Matrix) -> list[str]:
 
 
 def _describe_runs(matrix: Matrix, *, has_other_procedures: bool) -> str:
-    if matrix.runs:
+    if matrix.runs:  # the runs with current evidence, oldest first
         first = escape_text(labels.run_date(matrix.runs[0].run))
         last = escape_text(labels.run_date(matrix.runs[-1].run))
         dates = first if first == last else f"{first} to {last}"
         return f"- **Runs with current evidence: {len(matrix.runs)}**, {dates}; [all {len(matrix.ledger)}](#runs)."
     if has_other_procedures:
         return "- **There is no current evidence for this procedure.** [All runs](#runs)."
-    if matrix.ledger:
+    if matrix.ledger:  # all stored runs, including outdated ones
         run_count = pluralize(len(matrix.ledger), "stored run")
         return f"- **There is no current evidence**: what [{run_count}](#runs) found is outdated."
     return "- **Runs: none** is stored yet."
 
 
 def _matrix_table(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
-    columns = [column for column in matrix.columns if not column.is_version_change]
+    columns = [column for column in matrix.columns if not column.is_version_change]  # omit upgrades and downgrades
     headers = ["id", "statement", *(escape_text(labels.column_name(column)) for column in columns)]
     body = []
     for row in rows:
@@ -110,7 +109,7 @@ def _matrix_table(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
 
 
 def _version_change_table(matrix: Matrix, columns: list[Column]) -> list[str]:
-    """Return the table of claims checked across a version change. It is transposed, since there are few such claims."""
+    """Return the table of claims checked across an engine upgrade or downgrade, transposed because they are few."""
     checked = [row for row in matrix.rows if _has_evidence_in(row, columns)]
     headers = ["engines", *(claim_link(row.claim.id) for row in checked)]
     cells = {(row.claim.id, cell.column): _describe_cell(row, cell) for row in checked for cell in row.cells}

@@ -1,8 +1,7 @@
 """Merge the results of a batch of `certify` or `upgrade` jobs that was split into shards, one per CI runner.
 
-Each shard writes a record: a file with the whole batch's plan, and the results of its own finished jobs (`ended`).
+Each shard writes a record: a file with the whole batch's plan, and the results of its own finished jobs.
 A job leaves signed documents, such as a certificate, and stored runs: the results files of its pytest sessions.
-A profile is a file that lists the jobs which the batch must include.
 """
 
 import json
@@ -25,8 +24,8 @@ class MergedBatch:
     """The result of every job once, with its documents unchanged, and messages about the jobs without a result."""
 
     jobs: Mapping[Path, batch.JobRecord]  # by job directory
-    missing_results: Sequence[Message]  # about jobs that were planned
-    unmet_requirements: Sequence[Message]  # about jobs that only the profile names
+    missing_results: Sequence[Message]  # why planned jobs have no trustworthy result
+    unmet_requirements: Sequence[Message]  # jobs that the profile (a file of required jobs) lists but the plan lacks
     plan: batch.BatchRecord  # any one shard's record
     failure_reasons: Mapping[Path, Message] = field(default_factory=dict)  # for jobs failed by the merge itself
 
@@ -46,7 +45,7 @@ def is_batch_shard(directory: Path) -> bool:
     except UsageProblem:  # `merge` reports the damage
         return True
     last_session_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
-    return last_session_start < int(began)
+    return last_session_start < int(began)  # session start times are in whole seconds
 
 
 def _died_before_writing_record(directory: Path) -> bool:
@@ -94,12 +93,12 @@ def read_fresh_records(
         attempt = attempts.read_last_attempt(shard_dir)  # the start time and exit status of the last run there
         if stale := merging.check_shard_age(shard_dir, record.began, start_times, max_age):
             problems.append(stale)
-        elif attempt and attempt.began > record.began:
+        elif attempt and attempt.began > record.began:  # the record is from an earlier run than the last
             text = message("{directory}: a later run was interrupted before it stored any results", directory=shard_dir)
             problems.append(text)
         else:
             fresh.append((shard_dir, record))
-            all_passed = all(job.status == ExitStatus.GOOD for job in record.ended.values())
+            all_passed = all(job.status == ExitStatus.GOOD for job in record.ended.values())  # `ended`: finished jobs
             if all_passed and not record.unmet_requirements and attempt and attempt.status:  # a non-zero exit
                 problems.append(describe_exit_status(shard_dir, attempt.status))
     if not fresh:

@@ -1,8 +1,7 @@
 """Read the results of the last command in the reports directory of a shard (one part of a split run).
 
 That command is a drill, which stores one run, or a merge, which collects several. A killed run leaves only a
-checkpoint with its results so far. An attempt records a command's start and end; a directory may lack one. Each
-process also writes a stream (an event file), whose name includes a run id only if a merge copied it here.
+checkpoint with its results so far.
 """
 
 import time
@@ -69,10 +68,11 @@ def read_shard_runs(directory: Path) -> Sequence[ShardRun | Message]:
 def _last_run_ids(directory: Path) -> Sequence[str]:
     """Return the last command's run ids: several for a merge, one for a drill, none if it failed early."""
     stored_ids = attempts.stored_run_ids(directory)  # oldest first
-    attempt = attempts.read_last_attempt(directory)
-    if attempt is None:  # merged streams show that it was a merge; without any, it was a drill
+    attempt = attempts.read_last_attempt(directory)  # the record of the last command's start and end, if any
+    if attempt is None:
+        # Each process writes a stream (an event file). Its name has a run id only if a merge copied it here.
         merged_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(directory)} - {""}
-        return sorted(merged_ids) or stored_ids[-1:]
+        return sorted(merged_ids) or stored_ids[-1:]  # without merged streams, it was a drill
     if attempt.command == attempts.MERGE_COMMAND and not owned_files.read_start_times(directory, include_merged=False):
         return attempt.runs  # no drill has started here since the merge
     new_ids = [id_ for id_ in stored_ids if id_ not in attempt.earlier]  # `earlier`: stored before the command

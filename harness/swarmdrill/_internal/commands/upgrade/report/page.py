@@ -92,7 +92,7 @@ def step_title(step: UpgradeStep) -> str:
 
 def rollback_summary(outcome: UpgradeOutcome) -> str:
     """Say after which steps a rollback works, or name the first step after which none does. Empty if unknown."""
-    rollbacks = outcome.way_back
+    rollbacks = outcome.way_back  # the rollbacks that were tested
     tested_steps = {rollback.after for rollback in rollbacks}  # `after` is the number of the step that it followed
     if outcome.point_of_no_return is not None:
         return _describe_point_of_no_return(outcome, outcome.point_of_no_return, tested_steps)
@@ -102,7 +102,7 @@ def rollback_summary(outcome: UpgradeOutcome) -> str:
     if len(reversible_steps) >= len(outcome.steps):
         return message("Rollback works after every step.")
     others = message("no rollback is known to work after other steps")
-    if tested_steps == reversible_steps:
+    if tested_steps == reversible_steps:  # every tested step could be rolled back
         others = message("other steps were not tested")
     return message("Rollback works after step {steps:,}; {others}.", steps=sorted(reversible_steps), others=others)
 
@@ -123,7 +123,7 @@ def describe_step_impact(step: UpgradeStep) -> str:
         parts.append(message("no election"))
     else:
         parts.append(message("new leader after {leaderless:.0f} s", leaderless=step.leaderless))
-    if step.unmanaged:
+    if step.unmanaged:  # the seconds for which the swarm could not be managed
         parts.append(message("management outage {unmanaged:.1f} s", unmanaged=step.unmanaged))
     failed = message("{failed} of {sent} requests failed", failed=step.requests.failed, sent=step.requests.sent)
     if elsewhere := step.requests.elsewhere:  # failures on nodes that were not being upgraded
@@ -131,7 +131,7 @@ def describe_step_impact(step: UpgradeStep) -> str:
     parts.append(failed)
     if step.requests.longest_outage_seconds:
         parts.append(message("service outage {longest:.1f} s", longest=step.requests.longest_outage_seconds))
-    if step.moved:
+    if step.moved:  # task counts by service
         parts.append(message("tasks moved: {number}", number=sum(step.moved.values())))
     return message("{each:,}", each=parts)
 
@@ -150,7 +150,7 @@ def _step_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 
 def _mixed_version_lines(outcome: UpgradeOutcome) -> Iterator[str]:
-    if outcome.call_count:
+    if outcome.call_count:  # the Docker commands that were run on managers between the steps
         managers = message("an upgraded manager (none had the old version)")
         if outcome.tested_mixed_versions:
             managers = message("managers of either version")
@@ -178,7 +178,7 @@ def _comparison_lines(outcome: UpgradeOutcome) -> Iterator[str]:
         yield message("✓ all objects and nodes match the baseline")
     elif not outcome.changes:
         yield message("? not compared with the baseline")
-    for name in outcome.crowded:  # services
+    for name in outcome.crowded:  # services whose tasks ended up on fewer nodes
         yield message(
             "! {name} runs on fewer nodes. If it keeps no local data, rebalance it: `docker service update "
             "--force {name}`",

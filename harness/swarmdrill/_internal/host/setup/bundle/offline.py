@@ -38,7 +38,7 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
             continue
         # A mandatory requirement is included even if the bundle lacks its packages: `_install_debs` then says so.
         is_bundled = is_same_system and bool(_bundled_packages(each, index))
-        if each.packages and (is_bundled or not each.optional):
+        if each.packages and (is_bundled or not each.optional):  # installed from Debian packages
             # Clear `packages`, which setup would download with apt.
             adapted.append(replace(each, packages=(), custom_installer=partial(_install_debs, file, index, each)))
         elif each.custom_installer is allure_install.install:
