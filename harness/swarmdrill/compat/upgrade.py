@@ -57,6 +57,7 @@ class Regression(Reason):
     """A failure found in an upgrade rehearsal: a `Reason` with only its text and whether it timed out (`waited`)."""
 
     def __init__(self, text: Message, waited: bool = False) -> None:
+        # The cause only encodes `waited`: `is_timeout` is true for the first one and false for the second.
         super().__init__(Cause.SWARM_UNUSABLE if waited else Cause.OBJECTS_CHANGED, text)
 
     @property
@@ -115,6 +116,7 @@ class _ReleasedFields:
 class UpgradeRun(_ReleasedFields, UpgradeResults):
     """An `UpgradeResults` whose current attributes are views of the old fields."""
 
+    # Each keyword below is `current_name="old field"`: for example, `run.plan.swarm_size` reads `run.roster`.
     plan = _field_group(UpgradePlan, request="request", swarm_size="roster", swarm_copy="copy")
     speed = _field_group(LabSpeed, pace="pace", election_seconds="limit")
     load = _field_group(LoadResult, requests="requests", unmonitored_targets="silent")

@@ -48,7 +48,7 @@ def fisher_p_value(successes: int, trials: int, other_successes: int, other_tria
     total = successes + other_successes
     # weights[k] is proportional to the probability that k of all successes fall into the first group.
     weights = [comb(trials, k) * comb(other_trials, total - k) for k in range(total + 1)]
-    return sum(weight for weight in weights if weight <= weights[successes]) / sum(weights)
+    return sum(weight for weight in weights if weight <= weights[successes]) / sum(weights)  # splits at least as rare
 
 
 def exact_p_value(successes: int, shares: Sequence[float]) -> float:

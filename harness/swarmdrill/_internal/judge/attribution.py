@@ -119,7 +119,7 @@ def find_culprit(causes: Collection[Cause], health: LabHealth) -> Attribution:
     first_fault_per_machine = (next(_describe_unintended_faults(machine), None) for machine in health.machines)
     lab_faults = [fault for fault in first_fault_per_machine if fault is not None]
     slow = [machine.name for machine in health.machines if machine.overloaded]
-    if slow and cause_set & TIMEOUT_CAUSES:
+    if slow and cause_set & TIMEOUT_CAUSES:  # overload can explain only a timeout
         text = message("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=slow)
         lab_faults.append(text)
     if lab_faults:
@@ -132,7 +132,7 @@ def find_culprit(causes: Collection[Cause], health: LabHealth) -> Attribution:
 
 
 def is_explained_by_docker(causes: set[Cause], failures: Sequence[DockerFailure]) -> bool:
-    """Return whether Docker's failures explain at least one cause, and all of them but a missed time target."""
+    """Return whether Docker's failures explain some cause, and leave none unexplained except a missed target."""
     explained_causes = {cause for each in failures for cause in each.explains}
     return bool(causes & explained_causes) and causes <= {*explained_causes, Cause.TARGET_MISSED}
 

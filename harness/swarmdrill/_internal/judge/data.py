@@ -2,14 +2,8 @@
 
 A copy is the live store on one node, not a backup of it. An original is a copy as the baseline recorded it, before the
 disaster. The drill puts a marker, a file with random content, in each copy. A query is a command from drill.yaml that
-prints application data.
-
-`copy.files[original.machine]` is the comparison of a copy with an original: groups of files with the same result.
-- `content` is `same`, `absent`, `emptied`, `earlier` (as in the previous backup), `shrunk` (an append-only file is now
-  shorter), `shorter` (smaller than in any scan) or `other`. `access` is the old and new owner and mode, if they differ.
-- `busy` files changed during the backup.
-- `inherited` files existed before the tasks that mount them were created, and `rewritten` ones were modified since.
-- `replaced` files were rotated, or rewritten with content that is in neither backup.
+prints application data. `copy.files[original.machine]` compares a copy with an original: it holds groups of files with
+the same result, such as "absent".
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -41,7 +35,7 @@ def check_data(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChe
     for store in baseline.data.stores:
         if store.is_listed:
             findings = list(compare_store(store, baseline, now))
-            yield from findings or _report_volatile_files(store, baseline, now)
+            yield from findings or _report_volatile_files(store, baseline, now)  # the latter only for an intact store
     yield from compare_queries(None, baseline, now)  # the queries that belong to no store
 
 
@@ -115,6 +109,7 @@ def _ignore_replaced_files(copy: NodeCopy, original: NodeCopy) -> NodeCopy:
     if original.machine not in copy.files:
         return copy
     files = copy.files[original.machine]
+    # `replaced` files were rotated, or rewritten with content that is in neither of the drill's backups.
     groups = (replace(each, content="other", busy=True) if each.replaced else each for each in files)
     return replace(copy, files={**copy.files, original.machine: tuple(groups)})
 
@@ -128,7 +123,9 @@ def files_in_use(store: Store, baseline: Baseline, now: Observation) -> list[Fil
 
 def is_volatile(group: FileGroup) -> bool:
     """Whether the application writes to these files, so that their content cannot be compared."""
+    # The files were restored (`inherited`: older than their tasks), and those tasks have modified them since.
     is_updated_since_restore = group.inherited and group.rewritten and group.content == "other"
+    # `busy` files were already changing while the backup ran.
     return group.kind == "file" and group.content != "same" and (group.busy or is_updated_since_restore)
 
 
@@ -136,10 +133,12 @@ def damage_kind(group: FileGroup) -> Cause | None:
     """Return the kind of damage to a group of files, or None. Volatile files may differ, but not vanish or shrink."""
     if group.content == "absent":
         return Cause.DATA_MISSING
-    if group.content in ("emptied", "shrunk"):
+    if group.content in ("emptied", "shrunk"):  # shrunk: an append-only file is now shorter
         return Cause.DATA_TRUNCATED
     if group.content == "same" or is_volatile(group):  # the content is acceptable, so only owner and mode remain
+        # `access` is set only if the owner or mode differs from the original's.
         return Cause.DATA_WRONG_OWNER if group.access and group.kind != "marker" else None
+    # earlier: as in the previous backup; shorter: smaller than in any scan; other: any other difference.
     return {"earlier": Cause.DATA_STALE, "shorter": Cause.DATA_TRUNCATED}.get(group.content, Cause.DATA_CHANGED)
 
 
@@ -148,26 +147,27 @@ def count_files(groups: Iterable[FileGroup]) -> int:
 
 
 def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
-    """Whether `copy` has the data of `original`. Before a restore, its files may differ if it is the same copy."""
+    """Whether `copy` has the data of `original`. Before a restore, it need only be the same directory."""
     groups = copy.files.get(original.machine)
     if groups is None:  # the copy could not be read
         return False
     if not baseline.data.restore_has_begun:  # the application is still running, and may have changed any file
         if markers := [each for each in groups if each.kind == "marker"]:
-            return markers[0].content == "same"
+            return markers[0].content == "same"  # the marker alone identifies the directory
         if copy.volume != original.volume:  # a new anonymous volume is intact only if it has the same files
             return all(each.content == "same" for each in groups if each.kind == "file")
-        if copy.machine == original.machine:  # a copy on another node must pass the full comparison below
+        if copy.machine == original.machine:  # the same directory, unless it was wiped
             return not _has_lost_all_files(groups)
-    return count_files(groups) == 0 or not any(map(damage_kind, groups))  # an original without files has no data
+    # After a restore, or on another node, every file must match. An original without files has nothing to lose.
+    return count_files(groups) == 0 or not any(map(damage_kind, groups))
 
 
 def _has_lost_all_files(groups: Sequence[FileGroup]) -> bool:
     """Whether all the original files are gone, apart from those that an image or application recreates by itself."""
     present = [each for each in groups if each.kind != "directory" and each.content != "absent"]
     lost_kinds = {each.kind for each in groups if each.kind != "directory" and each.content == "absent"}
-    # With the marker and some files gone, the remaining files count as recreated if all are newer than their tasks.
-    is_recreated = lost_kinds == {"marker", "file"} and not any(each.inherited for each in present)
+    # With the marker and some files gone, the remaining files count as recreated if none is older than its task.
+    is_recreated = lost_kinds == {"marker", "file"} and not any(each.inherited for each in present)  # inherited: older
     return bool(lost_kinds) and (not present or is_recreated)
 
 
@@ -175,6 +175,7 @@ def _has_only_recreated_files(groups: Sequence[FileGroup]) -> bool:
     """Return whether the marker is missing, and every file is missing or was recreated with different content."""
     lacks_marker = any(each.kind == "marker" and each.content == "absent" for each in groups)
     present = [each for each in groups if each.kind == "file" and each.content != "absent"]
+    # A restored file would be `inherited`: older than the task that mounts it.
     are_new = all(damage_kind(each) is Cause.DATA_CHANGED and not each.inherited for each in present)
     return lacks_marker and bool(present) and are_new
 
@@ -235,4 +236,5 @@ def _describe_damage_kind(cause: Cause, groups: Sequence[FileGroup]) -> Iterator
 
 
 def _make_finding(cause: Cause, text: Message, store: Store, machine: str) -> Reason:
+    # Damaged data does not heal by itself, so the finding is final after SETTLE_SECONDS instead of at the deadline.
     return Reason(cause, text, machine, evidence=(text,), subject=str(store), final_after=SETTLE_SECONDS)

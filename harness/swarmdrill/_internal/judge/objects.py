@@ -47,7 +47,7 @@ def _describe_same_kind(name: str, before: Collection[str], now: Collection[str]
 
 def _comparable_fields(state: ClusterState, *, same_ids: bool) -> Mapping[str, Mapping[str, Any]]:
     """Return each object's fields by `kind/name`. Without `same_ids`, drop what changes when an object is recreated."""
-    names_by_id = {each.id: str(each) for each in state.objects}
+    names_by_id = {each.id: str(each) for each in state.objects}  # to compare references by name, not by id
     non_nodes = [each for each in state.objects if each.kind != "node"]
     if same_ids:
         return {str(each): each.fields for each in non_nodes}
@@ -68,7 +68,7 @@ def _replace_ids(value: Any, names_by_id: Mapping[str, str]) -> Any:
 
 
 def _describe_changes(name: str, before: Mapping[str, Any], now: Mapping[str, Any]) -> Message | None:
-    if before.get("ID") != now.get("ID") or before.get("Id") != now.get("Id"):
+    if before.get("ID") != now.get("ID") or before.get("Id") != now.get("Id"):  # networks spell it `Id`
         return message("{object} was recreated with a different ID", object=name)
     changes = list(find_differences(name, before, now))
     if not changes:

@@ -66,7 +66,8 @@ class Judgement:
             raise HarnessError(text)
 
 
-_judgement: ContextVar[Judgement] = ContextVar("swarmdrill_judgement")  # unset outside a scenario
+# Unset outside a scenario. There, `_judgement.get(Judgement())` gives a throwaway one that checks nothing.
+_judgement: ContextVar[Judgement] = ContextVar("swarmdrill_judgement")
 
 
 @contextmanager
@@ -84,7 +85,7 @@ def use_judgement(judgement: Judgement) -> Iterator[None]:
         raise
     except Exception as problem:
         if errors.is_unmet_expectation(problem):
-            require_conclusive_result(message_from_error(problem), problem)
+            require_conclusive_result(message_from_error(problem), problem)  # raises LabBroken instead, if it applies
         elif isinstance(problem, AssertionError):
             raise wrap_third_party_assertion(problem) from problem
         raise
@@ -136,13 +137,13 @@ def _give_verdict(claims: tuple[str, ...], expected: Message, observed: Message,
     """Check the lab's health and record a verdict. Raise if the registry expects another outcome."""
     _raise_if_inconclusive(claims, expected, observed)
     _record_verdict(claims, expected, observed, outcome)
-    if outcome is Outcome.UNKNOWN:
+    if outcome is Outcome.UNKNOWN:  # an inconclusive trial contradicts nothing
         return
     evidence = message("Expected: {expected}. Observed: {observed}", expected=expected, observed=observed)
     if not claims and outcome is Outcome.REFUTED:  # an assumption of the scenario is wrong
         raise _record_unexpected_verdict(ClaimRefuted(evidence))
     unexpected_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
-    if not unexpected_claims:
+    if not unexpected_claims:  # the registry expects this outcome, or allows both (VARIED)
         return
     text = message("{claims:,} {outcome}. {evidence}", claims=unexpected_claims, outcome=outcome, evidence=evidence)
     if outcome is Outcome.REFUTED:
@@ -162,7 +163,7 @@ def _record_unexpected_verdict(error: VerdictError) -> VerdictError:
 def _record_verdict(claims: tuple[str, ...], expected: Message, observed: Message, outcome: Outcome) -> None:
     """Add a verdict to the trace. Raises HarnessError if the scenario does not declare one of the claims."""
     judgement = _judgement.get(Judgement())
-    declared = claims if judgement.declared_claims is None else judgement.declared_claims
+    declared = claims if judgement.declared_claims is None else judgement.declared_claims  # None allows all
     if undeclared := [id_ for id_ in claims if id_ not in declared]:
         text = message("the scenario gave a verdict on {claims:,}, which it does not declare", claims=undeclared)
         raise HarnessError(text)
@@ -205,15 +206,13 @@ def check_lab_if_negative(result: tuple[bool, Message]) -> tuple[bool, Message]:
 
 
 def require_conclusive_result(observed: Message, problem: Exception | None = None) -> None:
-    """Raise LabBroken if a result cannot be trusted. Outside a scenario, do nothing.
-
-    It cannot be trusted if the lab is unhealthy, or if `problem` is a condition that was checked only once,
-    while the managers were still electing a leader.
+    """Raise LabBroken if a result cannot be trusted: the lab is unhealthy, or `problem` is a condition that was checked
+    only once, while the managers were still electing a leader. Outside a scenario, do nothing.
     """
     if (judgement := _judgement.get(None)) is None:
         return
     was_checked_in_election = isinstance(problem, ConditionNotMet) and problem.is_due_to_election
-    if was_checked_in_election and (leader := judgement.wait_for_leader()):
+    if was_checked_in_election and (leader := judgement.wait_for_leader()):  # if none is elected, the failure is real
         reason = message(
             "inconclusive: the check ran only once, before {leader} was elected leader: {observed}",
             leader=leader,

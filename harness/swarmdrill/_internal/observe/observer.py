@@ -1,8 +1,7 @@
 """Read an `Observation` from a lab: the data that the checks judge a recovery by.
 
 The probe service is swarmdrill's own service with a task on every node, which tests service discovery. An eligible node
-is ready and active. `hosts` are the machines' own reports, by name; a report's `leader` is a node id, but an
-observation's is a machine name. A field of an observation is None if it has not been read.
+is ready and active. `hosts` are the machines' own reports, by name. An observation's field is None if it was not read.
 Requests use swarmdrill's own socket, so they never start a stopped engine through socket activation.
 """
 
@@ -123,8 +122,8 @@ def _read_machine(machine: Machine) -> _MachineStatus:
 
 
 def _find_leader(hosts: Mapping[str, MachineReport]) -> str:
-    """Return the machine to ask as the leader, or "". If several claim to lead, choose the one most managers name."""
-    times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)
+    """Return the name of the machine to ask as leader, or "". Of several, choose the one that most managers name."""
+    times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)  # by the leader's node id
     self_declared = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
     # Only machines that the lab set up as managers are asked for the leader. So if a promoted worker leads, none
     # declares itself. Any manager that knows a leader will do then, because it forwards every request.
@@ -144,7 +143,7 @@ class SchedulingTest:
         """Advance the test on `nodes` (machine names by node id). Return why it has not passed, or "" if it has."""
         if not nodes:
             return message("no node is ready and active")
-        if nodes.keys() <= self._passed_nodes:
+        if nodes.keys() <= self._passed_nodes:  # all passed in earlier polls
             return ""
         try:
             tasks = self._ensure_service_and_list_tasks(manager)
@@ -217,7 +216,7 @@ class Observer:
             if observation.leader:
                 summaries = self._read_section("services", partial(self._read_services, observation))
                 observation = replace(observation, services=summaries)
-            if observation.services is not None:
+            if observation.services is not None:  # they were read, so `_tasks` is current
                 machines = self._responsive_machines(observation)
                 node_ids = {each.name: observation.hosts[each.name].node_id for each in machines}
                 unmanaged = self.task_reader.unmanaged_containers(node_ids, self._tasks)  # those without a live task
@@ -226,7 +225,7 @@ class Observer:
                 leader = self.cluster.machine(observation.leader)
                 names_by_id = {observation.hosts[name].node_id: name for name in observation.eligible_machines}
                 problem = self._read_section("scheduling", partial(self.scheduling_test.poll, leader, names_by_id))
-                observation = replace(observation, scheduling=problem)
+                observation = replace(observation, scheduling=problem)  # "" if the test has passed
             probes = self._read_section("probes", self.read_probes)
             return replace(observation, probes=probes, unread=dict(self._read_errors))  # errors, by section
 
@@ -314,7 +313,7 @@ class Observer:
         if observation.services is None:
             return observation
         eligible = self.cluster.of_machines([*map(self.cluster.machine, observation.eligible_machines)])
-        # Skip the services that have `completed` tasks: such a short-lived task can exit in the middle of a test.
+        # Use only containers that will outlast the test: none that may crash again, or whose service's tasks complete.
         long_running = (each for each in observation.services.values() if not each.completed)
         stable_task_ids = {task.id for service in long_running for task in stable_tasks(service, min_seconds=0)}
         stable_containers = (each for each in self._running_containers if each.task_id in stable_task_ids)
@@ -323,7 +322,7 @@ class Observer:
         if self.tests_network and probe.name in observation.services:
             dns_problems = self._read_section("discovery", partial(probe.find_dns_problems, eligible))
         secret_hashes = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
-        if dns_problems == "":  # DNS works; traffic cannot work earlier, because routes spread by the same gossip
+        if dns_problems == "":  # test traffic only once DNS works: routes spread by the same gossip as names
             paths = self._read_section("paths", partial(self._test_traffic, observation, eligible, running))
         return replace(observation, contents=secret_hashes, discovery=dns_problems, paths=paths)
 

@@ -92,14 +92,14 @@ class DrillContext:
         drill, stacks = request.drill.drill, request.stacks
         directory = cluster.lab.directory
 
-        def full_names(service: str) -> tuple[str, ...]:
+        def full_names(service: str) -> tuple[str, ...]:  # the names that Swarm may have for this service
             return (service, *(f"{stack}_{service}" for stack in stacks))
 
         monitor = Monitor(cluster, client, probes.adapt_probes(drill.probes, stacks), full_names, directory / "mark")
-        if not drill.targets.model_dump(exclude_none=True):
+        if not drill.targets.model_dump(exclude_none=True):  # drill.yaml sets no time target
             # At the full rate, probing alone can saturate a slow host. Only a drill with time targets needs that rate.
             monitor.requests_per_second = _REQUESTS_PER_SECOND_WITHOUT_TARGETS
-            monitor.interval_factor = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)
+            monitor.interval_factor = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)  # scale: host slowness
             monitor.timeout_seconds *= monitor.interval_factor
         step_runner = StepRunner(servers.step_variables(drill))
         roles = CurrentRoles(MachineRoles.from_cluster(cluster, client))
@@ -150,7 +150,7 @@ class Deployment:
         return probe_counts.probe_results(self.context.monitor.fresh_samples(), self.required_responses)
 
     def wait_for_probes(self, seconds: float = PROBE_WAIT_SECONDS) -> None:
-        """Wait until the probes pass. Raises ConditionNotMet after `seconds` (scaled)."""
+        """Wait until the probes pass. Raises ConditionNotMet after `seconds`, or later on a slow host."""
         if self.required_responses:
             self.context.cluster.wait(
                 message("the probes pass"),

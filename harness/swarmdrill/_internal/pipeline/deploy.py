@@ -76,14 +76,15 @@ def _record_deployment(deployment: Deployment) -> Deployment:
         context.data_tracker.seed(context.roles)
         deployment = _calibrate_probes(deployment)
     except ConditionNotMet as problem:
-        # A permanent task error is the stack's fault. Any other timeout may come from an overloaded lab.
+        # A permanent task error is the stack's fault. Any other timeout may come from an overloaded lab, which
+        # `require_healthy_lab` then reports as LabBroken. It considers overload only if it is given a timeout.
         is_permanent = cannot_start(str(problem))
         summary = summarize_error(problem)
         require_healthy_lab(context.cluster, reasons=() if is_permanent else [timeout_finding(summary)])
         error_class = provisioning.StackRefused if is_permanent else UsageProblem
         text = message("the stack does not serve requests even before the backup: {why}", why=summary)
         raise error_class(text) from None
-    observer.read_probes = deployment.read_probes
+    observer.read_probes = deployment.read_probes  # `deployment` is now the calibrated copy
     baseline = record_baseline(observer)
     context.data_tracker.start(context.cluster, baseline)
     return replace(deployment, baseline=baseline)
@@ -112,9 +113,8 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
 
 
 def _create_probe_service(context: DrillContext, *, swarm_restarts_tasks: bool) -> CanaryObjects | None:
-    """Create the service that tests discovery on every node, and return the canaries that it mounts.
-
-    The canaries are a secret and a config with known content. A procedure that recreates objects gets none.
+    """Create the service that tests discovery on every node. Return the canaries that it mounts: a secret and a config
+    with known content. A procedure that recreates objects gets none.
     """
     manager, service = context.cluster.managers[0], context.probe_service
     canaries = CanaryObjects() if context.requires_same_ids else None

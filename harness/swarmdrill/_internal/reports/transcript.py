@@ -145,7 +145,7 @@ class TranscriptWriter:
 
     def _write_block(self, text: str, indent: str) -> None:
         for line in text.splitlines():
-            self._write_line(f"         {indent}{line}")
+            self._write_line(f"         {indent}{line}")  # the blanks take the place of a line's time
 
     def _write_line(self, line: str) -> None:
         self._text.write(line.rstrip() + "\n")
@@ -170,7 +170,7 @@ def transcript_name(worker: str = "") -> str:
 
 
 def _open(path: Path) -> TextIO:
-    path.write_bytes(b"")
+    path.write_bytes(b"")  # empty an existing file
     # Append, because redaction may shorten the file while it is open. A command's output need not be UTF-8, so invalid
     # characters become escapes, which are valid in JSON too.
     return path.open("a", encoding="utf-8", errors="backslashreplace")

@@ -158,7 +158,7 @@ def starts_like_archive(file: BufferedReader) -> bool:
 
 def _is_tar_header(first_bytes: bytes) -> bool:
     """Whether the bytes are a tar header in any format, or the end marker of an empty archive."""
-    if not first_bytes.strip(b"\0"):
+    if not first_bytes.strip(b"\0"):  # the end marker is all zeros
         return True
     try:
         tarfile.TarInfo.frombuf(first_bytes, tarfile.ENCODING, "surrogateescape")
@@ -254,7 +254,7 @@ def stream_members(archive: Archive | BufferedReader) -> Iterator[TarMember | Zi
 
 def _zip_members(file: BufferedReader) -> Iterator[ZipMember]:
     # A zip archive is read from its end, and a member of a compressed tar cannot seek backwards.
-    if isinstance(file, tarfile.ExFileObject):
+    if isinstance(file, tarfile.ExFileObject):  # the zip is itself a member of a tar
         file = BufferedReader(BytesIO(read_into_memory(file)))
     try:
         with zipfile.ZipFile(file) as archive:

@@ -1,8 +1,4 @@
-"""Restore a real backup, data included, with a drill's own restore steps (`swarmdrill verify --drill`).
-
-A part is a file or directory of the backup that is copied to one machine or server. An identity is the production host
-name and address that a lab machine takes on. The steps' output may hold real data, so it goes to a private log.
-"""
+"""Restore a real backup, data included, with a drill's own restore steps (`swarmdrill verify --drill`)."""
 
 import argparse
 import time
@@ -120,6 +116,7 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     # The backup may name a machine by its production host name or by its name in the lab.
     lab_names = {node.hostname: name for name, node in declared_nodes.items() if node.hostname and name in node_names}
     lab_names |= {name: name for name in (*node_names, layout.CLIENT)}
+    # Measure the backup's parts: the files or directories that are each copied to one machine or server.
     parts = layout.find_parts(arguments.backups[0], drill.drill, lab_names)
     size = layout.measure_backup(*(each.source for each in parts))
     result = replace(
@@ -133,6 +130,7 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     )
     if findings := [*_check_backup_size_and_age(arguments, size)]:
         return _with_judgement(result, Judgement(findings))
+    # Give each lab machine an identity, which is the host name and address of a production node.
     backed_up_nodes = read_backed_up_nodes(parts, unlock.parse_keys(unlock.read_key_text(arguments)))
     identities = assign_identities(node_names, declared_nodes, backed_up_nodes)
     warnings = [
@@ -145,17 +143,18 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     node_descriptions = {name: f"{each.hostname} {each.address}".strip() for name, each in identities.items()}
     result = replace(result, nodes=node_descriptions, notes=warnings)
     try:
-        provider.require()
+        provider.require()  # raises if this host cannot run the lab
         node_storage = [*provider.storage_directories()]
         storage = [*node_storage, settings.state_dir]
         if shortage := describe_shortage(node_storage, size.bytes):
             return _with_judgement(result, Judgement(unknown_causes=[shortage]))
+        # Restore in a lab. The steps' output may hold real data, so it goes to a private log.
         log = PrivateLog(settings.state_dir, Concealer(request.list_public_names(drill, stacks, identities)))
         job_request = request.RealBackupRequest(drill_with_secrets, stacks, parts, size, identities, storage, log)
         lab_settings = single_use_settings(settings, [each.address for each in identities.values()])
         lab_settings = replace(lab_settings, record_states=False, limit_disks=False)
         result = _restore(_RestoreJob(job_request), lab_settings, arguments, result)
-        inputs.require_unchanged()
+        inputs.require_unchanged()  # the signed digests must describe the files that were used
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))
         return _with_judgement(result, Judgement(unknown_causes=[why]))
@@ -175,7 +174,7 @@ def _warn_of_old_parts(arguments: argparse.Namespace, parts: Sequence[layout.Bac
     """Warn of each part that is older than `--max-age`. That is no failure: some parts, like images, rarely change."""
     if not arguments.max_age or len(parts) < 2:
         return
-    max_age = parse_max_age(arguments.max_age, "26h or 7d")
+    max_age = parse_max_age(arguments.max_age, "26h or 7d")  # the text is the example for an error
     for part in parts:
         size = layout.measure_backup(part.source)
         if size.files and time.time() - size.newest_mtime > max_age.total_seconds():

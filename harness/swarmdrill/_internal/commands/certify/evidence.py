@@ -48,7 +48,7 @@ class EvidenceCollector:
         with suppress(LabBroken):  # a procedure can cut a machine off; the reason stands without its evidence
             lines = self._lines_for(reason.cause)
         lines_of_machine = [(name, line) for name, line in lines if name == reason.machine]
-        shown = (lines_of_machine or lines)[-MAX_EVIDENCE_LINES:]
+        shown = (lines_of_machine or lines)[-MAX_EVIDENCE_LINES:]  # prefer the finding's own machine
         return [message("{machine}: {line}", machine=name, line=line) if name else line for name, line in shown]
 
     def _lines_for(self, cause: Cause) -> _Lines:
@@ -73,7 +73,7 @@ class EvidenceCollector:
         """The times at which each engine started and stopped, and its state directory was read."""
         # Merge in the earlier events, because a replacement machine has no record of the backups.
         current_activity = backup_checks.read_engine_activity(self._cluster_with_logs)
-        events: set[tuple[float, str, str]] = set()
+        events: set[tuple[float, str, str]] = set()  # (time, machine, key of `_ENGINE_EVENTS`)
         for name, entries in (*self._engine_activity.items(), *current_activity.items()):
             events.update((at, name, event) for at, event in entries)
         return [
@@ -111,7 +111,7 @@ class EvidenceCollector:
     def _probe_changes(self) -> Iterator[tuple[str, Message]]:
         """Yield the first result of each probe and each change between passing and failing, in order of time."""
         monitor = self._context.monitor
-        changes = []
+        changes = []  # the first sample of each streak of passes or failures
         for name, samples in {**monitor.samples(), "docker node ls": monitor.management_samples}.items():
             changes += [(name, next(streak)) for _passed, streak in groupby(samples, lambda each: each.passed)]
         for name, sample in sorted(changes, key=lambda name_and_sample: name_and_sample[1].at):

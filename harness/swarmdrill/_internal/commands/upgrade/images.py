@@ -74,7 +74,7 @@ class ImageTracker:
     """Finds lost images by comparing each node's images with its previous listing."""
 
     context: DrillContext
-    # Every image that a node would have to pull: it lost the image (`lost`), or it is a new replacement node.
+    # Every image that a node would have to pull, because it lost the image or is a new replacement node.
     missing: list[MissingImage] = field(default_factory=list)
     archives: Sequence[Path] = ()  # `docker save` files that `reload_lost_images` loads besides the drill's own images
     _last_listing: dict[str, NodeImages] = field(default_factory=dict)
@@ -145,7 +145,7 @@ class ImageTracker:
         if has_changed_location or node_name in self._nodes_with_new_engine:
             lost |= previous.names - current.names - current.digests  # listed neither by tag nor by digest any more
         if has_changed_location:
-            # Swarm may have pulled a lost image again already. So count each pullable one that this location lacked.
+            # An image that the new location lacked before is lost even if it is listed, if Swarm can have pulled it.
             previously_there = self._images_by_location.get((node_name, current.location), frozenset())
             lost |= {image for image in previous.names - previously_there if self._can_pull(image)}
         return lost

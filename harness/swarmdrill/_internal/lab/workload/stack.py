@@ -132,11 +132,11 @@ class Stack:
             return engine.listed(endpoint, self._label_filter, why=why).rows()
 
         services = list_objects(SERVICES)
-        if services:
+        if services:  # the stack may be running: check its tasks
             running_ids = {task["ServiceID"] for task in filter_running_tasks(list_objects(TASKS))}
             running = _sorted_names(service for service in services if service["ID"] in running_ids)
             view = StackView(engine.name, services=_sorted_names(services), running_services=running)
-        else:
+        else:  # it may be gone: check for networks that are left
             view = StackView(engine.name, networks=_sorted_names(list_objects(NETWORKS)))
         if view.services != view.running_services or view.networks:  # neither running nor gone, so skip the rest
             return view

@@ -103,16 +103,16 @@ class RestartTimer:
         """Return the stop, copy and start spans of each started machine, followed by those of the whole swarm.
 
         The swarm's spans begin with the first command, or at `started_at` if no machine was stopped. They end with the
-        managers' spans, because a worker's start returns only after the election.
+        managers' spans, if any manager was started, because a worker's start returns only after the election.
         """
         started_machines = self._started_machines(self._cluster.machines)
         machine_spans = [span for machine in started_machines for span in self._spans_of(machine, now)]
         if not machine_spans:
             return []
-        if any(span.what == _STOP for span in machine_spans):
+        if any(span.what == _STOP for span in machine_spans):  # the first stop is then the first command
             started_at = min(span.began for span in machine_spans)
         managers = {machine.name for machine in self._cluster.managers}
-        manager_spans = [span for span in machine_spans if span.machine in managers] or machine_spans  # or the workers'
+        manager_spans = [span for span in machine_spans if span.machine in managers] or machine_spans
         # Each phase ends when the slowest manager has finished it, but never before the previous phase ends.
         stop_end = max([started_at, *(span.ended for span in manager_spans if span.what == _STOP)])
         copy_end = max(stop_end, *(span.began for span in manager_spans if span.what == _START))
@@ -150,7 +150,7 @@ class RestartTimer:
 
 
 class Recovery:
-    """Times the phases of one recovery. Trace events (`__call__`) show the stops and starts; later phases are polled.
+    """Times the phases of one recovery. It subscribes to the trace for the stops and starts, and polls the rest.
 
     A manager counts as started when its log shows Raft starting: systemctl returns only once there is a leader.
     Pass `managers_unlocked` if the restart unlocked auto-locked managers: only then is moby#34864 looked for.
@@ -167,10 +167,10 @@ class Recovery:
         self.cleaned_machines: tuple[Machine, ...] = ()  # those that needed the workaround for libnetwork#1765
         self.restarted_after_unlock: tuple[Machine, ...] = ()  # those that needed it for moby#34864
         self.spans: list[Span] = []  # a span without a machine applies to the whole swarm
-        self._gossip_convergence_text = message("an unknown time")
+        self._gossip_convergence_text = message("an unknown time")  # until the last gossip join
         self._cluster, self._service = cluster, service
         self._restart_timer = RestartTimer(cluster)
-        self._started_at = time.time()
+        self._started_at = time.time()  # `wait_until_served` moves it to the first stop, if there was one
 
     def __call__(self, event: Event) -> None:
         self._restart_timer.on_event(event)
@@ -261,7 +261,7 @@ class Recovery:
             RecoveryPhase.SERVED: partial(self._service.wait_reachable, self._cluster),
         }
         try:
-            # The restart itself ends once Raft runs on every manager that was started.
+            # Stop, copy and start are already over, so take their spans from the timer. Then wait for the others.
             self.spans += self._restart_timer.spans(self._started_at, time.time())
             self._started_at = min((span.began for span in self.spans), default=self._started_at)
             for phase, wait in waits.items():
@@ -300,8 +300,8 @@ class Recovery:
     def _wait_running(self) -> ProbeSuccess:
         """Wait until every machine runs a task. Apply the workaround to engines that cannot create its network."""
         cluster, service = self._cluster, self._service
-        for _attempt in range(UNLOCK_ATTEMPTS if self.unlock_again else 1):
-            with suppress(ConditionNotMet):  # raised at the timeout, or earlier if the watch finds a stuck engine
+        for _attempt in range(UNLOCK_ATTEMPTS if self.unlock_again else 1):  # only an unlock can fail repeatedly
+            with suppress(ConditionNotMet):  # raised at the timeout, or earlier if `give_up` finds a stuck engine
                 return service.wait_running(cluster, STUCK_SECONDS, give_up=StaleInterfaceWatch(cluster, service))
             stuck = self._record_stuck_machines()
             if not stuck:  # neither bug is the cause, so the workaround cannot help

@@ -17,7 +17,7 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, Drill, LoadedDrill
 from swarmdrill._internal.pipeline.stacks.images import canonical_image
 
-_SERVERS_STARTED_MARKER = "servers-started"
+_SERVERS_STARTED_MARKER = "servers-started"  # a file in the lab's directory
 # The AWS CLI reads AWS_ENDPOINT_URL from 2.13 on. Debian 12 has 2.9.
 _SUITES_WITH_OLD_AWS_CLI = ("bullseye", "bookworm")
 
@@ -42,7 +42,7 @@ def registry_of(drill: Drill, client: Machine) -> Registry | None:
 
 def hosted_images(drill: Drill, stacks: Mapping[str, ComposeFile]) -> list[str]:
     """Return the names of the stacks' images that nodes pull from the lab's registry."""
-    models = (stack.adaptation.model or stack.file.data for stack in stacks.values())
+    models = (stack.adaptation.model or stack.file.data for stack in stacks.values())  # as the lab deploys them
     images = {str(service.get("image")) for model in models for service in model["services"].values()}
     return sorted({canonical_image(each) for each in images if drill.servers.hosts_image(each)})
 
@@ -50,7 +50,7 @@ def hosted_images(drill: Drill, stacks: Mapping[str, ComposeFile]) -> list[str]:
 def find_server_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
     """Yield an error for each setting that would keep the servers or the disaster `registry-lost` from working."""
     spec = drill.drill
-    has_all_stacks = len(stacks) == len(spec.all_stacks)
+    has_all_stacks = len(stacks) == len(spec.all_stacks)  # a stack that is not loaded may use the registry
     if Disaster.REGISTRY_LOST in spec.disasters and has_all_stacks and not hosted_images(spec, stacks):
         text = message("registry-lost needs servers.registry, and a service that runs a tagged image from that host")
         yield drill.file.error_at(("disasters",), text).message
@@ -99,20 +99,20 @@ def provide_servers(drill: Drill, roles: MachineRoles, machines: Sequence[Machin
 
 def _start_servers(drill: Drill, roles: MachineRoles, addresses: Mapping[str, str]) -> None:
     servers, client, lab = drill.servers, roles.client, roles.cluster.lab
-    address_of = {kind: addresses[name] for kind, (name, _port) in servers.endpoints.items()}
+    address_by_kind = {kind: addresses[name] for kind, (name, _port) in servers.endpoints.items()}
     for address in addresses.values():
         names.add_address(client, address)
     names.issue_certificate(client, addresses)
     names.configure_name_and_trust(client, client, addresses)
     names.start_dns(lab, client, addresses)
     if registry := registry_of(drill, client):
-        registry.start(lab, address_of["registry"])
+        registry.start(lab, address_by_kind["registry"])
     if servers.sftp:
-        sftp.start(client, address_of["sftp"], servers.sftp.port, servers.sftp.user, servers.sftp.directories)
+        sftp.start(client, address_by_kind["sftp"], servers.sftp.port, servers.sftp.user, servers.sftp.directories)
     if servers.s3:
         variables = step_variables(drill)
         keys = variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"]
-        s3.start(client, address_of["s3"], servers.s3.endpoint, servers.s3.buckets, keys)
+        s3.start(client, address_by_kind["s3"], servers.s3.endpoint, servers.s3.buckets, keys)
     (lab.directory / _SERVERS_STARTED_MARKER).touch()
 
 

@@ -46,7 +46,7 @@ mount -t overlay -o "$layers,metacopy=on,redirect_dir=on" full "$path" || mount 
 _UNMOUNT = 'umount --lazy "$path"'
 _CLEAN_UP = f"umount --lazy {_UPPER}/* 2>/dev/null; rm -rf {_UPPER} {_LOWER}"
 _MOUNT_READ_ONLY = 'mount --bind "$path" "$path" && mount -o remount,bind,ro "$path"'
-_TRY_WRITE = (
+_TRY_WRITE = (  # writes one page more than the free room, and prints dd's error
     f'LC_ALL=C dd if=/dev/zero of="$path/.swarmdrill-probe" bs={_ROOM_BYTES + _PAGE_BYTES} count=1 2>&1; '
     'rm -f "$path/.swarmdrill-probe" 2>/dev/null; true'
 )
@@ -170,7 +170,7 @@ def _fill_directories(destinations: Destinations, targets: _MountTargets, free_b
     with _mount_over(targets.directories, mount_script, expected_error="No space left on device") as places:
         effect = message("A test write to {places:;} failed: no space left on device", places=places)
         yield Injection(effect, blocks_every_write=targets.covers_all_destinations)
-        files_after = destinations.list_files()
+        files_after = destinations.list_files()  # the backup has run, and the overlay is still mounted
         saved_files = destinations.save(files_after) if files_after != files_before else None
     if saved_files:  # unmounting discarded what the backup wrote, which a real disk would keep
         destinations.put_back(saved_files)
@@ -191,7 +191,7 @@ def _fill_buckets(context: DrillContext, destinations: Destinations) -> Iterator
     keys = variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"]
     with s3.rejecting_uploads(context.roles.client, server.endpoint, keys):
         effect = message("A test upload to {server} was rejected, as it is over a quota", server=server.endpoint)
-        yield Injection(effect, blocks_every_write=len(destinations.paths) == 1)
+        yield Injection(effect, blocks_every_write=len(destinations.paths) == 1)  # if no other kind is used
 
 
 @contextmanager
@@ -199,4 +199,4 @@ def _block_server(context: DrillContext, destinations: Destinations, kind: Desti
     name, port = context.drill.servers.endpoints[kind]
     with units.refusing_connections(context.roles.client, name, port):
         effect = message("A test connection to {server} was refused", server=f"{name}:{port}")
-        yield Injection(effect, blocks_every_write=len(destinations.paths) == 1)
+        yield Injection(effect, blocks_every_write=len(destinations.paths) == 1)  # if no other kind is used

@@ -64,7 +64,7 @@ class ComposeFile:
         return {number: each for each in ports for number in range(each.first, min(each.last, _MAX_PORT) + 1)}
 
     def _parse_port(self, service: str, port: object) -> PublishedPort | None:
-        if isinstance(port, Mapping):
+        if isinstance(port, Mapping):  # the long syntax
             published = self.expand_variables(port.get("published", ""))
             first, _, last = published.partition("-")
             if not (first.isdecimal() and (last or first).isdecimal()):
@@ -123,7 +123,7 @@ class ComposeFile:
 
 
 def expand_port_entry(port: object) -> list[dict[str, Any]]:
-    """Convert an entry of `ports` to the long syntax. Raises ValueError if it is malformed."""
+    """Convert an entry of `ports` to the long syntax, with one item per port. Raises ValueError if it is malformed."""
     if isinstance(port, Mapping):
         return [dict(port)]
 

@@ -21,27 +21,25 @@ _FIRST_PORT = 18000  # each placeholder for a port gets its own number, starting
 
 @dataclass(frozen=True)
 class VariableUse:
-    """One use of a variable. `prefix` and `suffix` are the text on either side of it in the YAML value.
-
-    `operator` is `-` or `:-` before a default, `?` or `:?` for a required value, and otherwise empty.
-    """
+    """One use of a variable. `prefix` and `suffix` are the text on either side of it in the YAML value."""
 
     name: str
-    operator: str
+    operator: str  # `-` or `:-` before a default, `?` or `:?` for a required value, and otherwise empty
     file: YamlFile
     key_path: tuple[str | int, ...]
     prefix: str = ""
     suffix: str = ""
 
     def lacks_required_value(self, values: Mapping[str, str]) -> bool:
-        if self.operator == ":?":
+        if self.operator == ":?":  # unlike `?`, this also rejects an empty value
             return not values.get(self.name)
         return self.operator == "?" and self.name not in values
 
     @property
     def is_free_text(self) -> bool:
         keys_in_object = self.key_path[2:]  # after the section and the object's name, such as `services.web`
-        return not FREE_TEXT_KEYS.isdisjoint(keys_in_object) or str(self.key_path[0]).startswith("x-")  # x-: ignored
+        # Docker ignores the top-level `x-` sections, so they accept any text too.
+        return not FREE_TEXT_KEYS.isdisjoint(keys_in_object) or str(self.key_path[0]).startswith("x-")
 
 
 def interpolate(text: str, values: Mapping[str, str]) -> str:
@@ -93,7 +91,7 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
         chosen[each.name] = SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0]
     # Revise each guess in two passes, because variables that share a value (`$IMAGE:$TAG`) depend on each other.
     for variable in [*needed, *needed]:
-        chosen.pop(variable.name, None)
+        chosen.pop(variable.name, None)  # judge it as unset, with the current choices for the others
         other_values = {**values, **chosen}
         if variable.needs_placeholder(other_values):  # the other placeholders may have made it unnecessary
             chosen[variable.name] = variable.choose_best(candidates[variable.name], other_values)
@@ -147,5 +145,6 @@ def _collect_variables(files: Sequence[YamlFile]) -> Iterator[_Variable]:
         uses_by_name.setdefault(use.name, []).append(use)
     for name, uses in uses_by_name.items():
         slots = ((use, Slot(use.file, use.key_path, declared)) for use in uses)
+        # A bind volume's `device` is below `driver_opts`, a free-text key, but it must be a path.
         restricted = [(use, slot) for use, slot in slots if slot.is_bind_device_path or not use.is_free_text]
         yield _Variable(name, uses, restricted)

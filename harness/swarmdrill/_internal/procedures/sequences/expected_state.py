@@ -46,7 +46,7 @@ class ExpectedDirectory:
     """The marks expected in a state directory or backup.
 
     `is_consistent` means that its Raft log is certainly a prefix of the longest log. It is false for all managers
-    once two logs may differ at the same index and term: after a start whose predicted logs need not all be alike.
+    once two logs may differ at the same index and term, which a start can cause (see `check_after_start`).
     """
 
     mark_bounds: MarkBounds

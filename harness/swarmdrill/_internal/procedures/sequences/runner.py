@@ -73,7 +73,7 @@ def run_sequence(steps: Sequence[Action], subject: SequenceSubject, model: RaftM
             with trace.titled_step(step.describe(), is_phase=True):
                 runner.run_step(step)
         except _EarlyEnd as end:
-            require_conclusive_result(end.message)
+            require_conclusive_result(end.message)  # raises LabBroken if the lab may be the cause
             trace.observe(message("the sequence ends here"), end.message)
             return number
         except (ClaimRefuted, ConditionNotMet) as problem:
@@ -96,7 +96,7 @@ class _StepRunner:
         try:
             self._apply(step)
         except ConditionNotMet as problem:
-            if self._expected_states.is_consistent:  # the logs cannot have diverged, so nothing excuses the timeout
+            if self._expected_states.is_consistent:  # only diverged logs could excuse the timeout
                 raise
             reason = message("The managers' logs may have diverged at an earlier start. {problem}", problem=problem)
             raise _EarlyEnd(reason) from problem
@@ -110,7 +110,7 @@ class _StepRunner:
             case ActionKind.BACK_UP:
                 expected.record_backup(step.managers)
                 subject.back_up(step.managers, self._is_running)
-                if self._is_running:
+                if self._is_running:  # the backup restarted managers, which may have caused an election
                     expected.check_after_election(subject.look())
             case ActionKind.STOP:
                 subject.stop()
@@ -132,7 +132,7 @@ class _StepRunner:
         try:
             observed = self._subject.look()
         except ConditionNotMet as problem:
-            if panic := self._subject.panicked():
+            if panic := self._subject.panicked():  # report the panic rather than the timeout that it caused
                 raise ConditionNotMet(quoted(panic), str(problem)) from problem
             # The model may predict that the leader can commit nothing. A timeout is then no contradiction.
             if ReplicaFate.STUCK in {outcome.fate for outcome in prediction.possible_outcomes}:

@@ -76,7 +76,7 @@ class ResultCollector:
             notes["verdicts"] = [asdict(verdict) for verdict in self._verdicts]
             notes["trial_outcome"] = asdict(self._trial) if self._trial else None
             notes["times"] = [asdict(timing) for timing in self._timings]
-        if report.when == "teardown":
+        if report.when == "teardown":  # start afresh for the next scenario
             self._verdicts, self._trial, self._timings = [], None, []
         setattr(report, NOTES_ATTRIBUTE, sanitize_json(notes))
         setattr(report, _MESSAGE_KEYS_ATTRIBUTE, extract_messages(notes))
@@ -106,7 +106,7 @@ def _metadata(item: pytest.Item) -> dict[str, Any]:
         notes["source"] = source_digests.file_digest(item.path)
         settings = settings_of(item.config)
         engine = items.engine_label_of(item, settings)
-        if engine != settings.engine:
+        if engine != settings.engine:  # the run's own engine is stored with the run
             notes["engine"] = engine
     if procedure := items.procedure_of(item, settings_of(item.config).procedure):
         notes["procedure"] = procedure
@@ -135,7 +135,7 @@ def build_scenario_record(phases: Mapping[str, Any], stored_name_of: Callable[[s
         message_keys = getattr(report, _MESSAGE_KEYS_ATTRIBUTE, ())
         phase_notes = restore_messages(_read_notes(report, stored_name_of), message_keys)
         latest_values = {name: phase_notes[name] for name in _ACCUMULATING_FIELDS if name in phase_notes}
-        # For the other fields the earliest value wins, because a teardown that also fails is usually a consequence.
+        # Except for `latest_values`, the earliest phase wins: a teardown that also fails is usually a consequence.
         notes = {**phase_notes, **notes, **latest_values}
     call = phases.get("call")
     data = {

@@ -66,7 +66,7 @@ def _error_pattern(errors: Iterable[type[BaseException]]) -> str:
 def _qualified_names(error: type[BaseException]) -> Iterator[str]:
     """Yield the names of an exception class and of the project's subclasses of it, as a traceback prints them."""
     yield error.__qualname__ if error.__module__ == "builtins" else f"{error.__module__}.{error.__qualname__}"
-    if error is not AssertionError:
+    if error is not AssertionError:  # only the project's own errors are expanded to their subclasses
         for derived in error.__subclasses__():
             yield from _qualified_names(derived)
 

@@ -44,7 +44,7 @@ def write(merged: MergedRun, reports: Path) -> Path:
             path.unlink()  # left by the previous merge
     session.mark_results_dir(allure_results)
     (reports / "results").mkdir(exist_ok=True)
-    for shard in merged.shards:
+    for shard in merged.shards:  # the previous run's files are gone now; copy in each shard's
         _copy_run_files(shard, reports)
         _copy(owned_files.existing_results(shard.directory / ALLURE_RESULTS_DIR), allure_results)
         _copy(sorted((shard.directory / "results").glob(f"{shard.stored.run.id}.json")), reports / "results")
@@ -85,7 +85,7 @@ def _copy_run_files(shard: ShardRun, reports: Path) -> None:
             # `events-gw1.jsonl` becomes `events-RUN_ID-gw1.jsonl`.
             name, suffix = re.split(r"(?=[-.])", path.name, maxsplit=1)
             shutil.copyfile(path, reports / f"{name}-{shard.stored.run.id}{suffix}")
-        elif run_id_in_name == shard.stored.run.id:  # the shard is the result of an earlier merge
+        elif run_id_in_name == shard.stored.run.id:  # already named, as by an earlier merge; skip other runs' files
             shutil.copyfile(path, reports / path.name)
 
 

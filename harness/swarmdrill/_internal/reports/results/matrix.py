@@ -67,7 +67,7 @@ class _TrialIndex:
     """The trials of some runs, arranged so that those of each cell can be looked up."""
 
     def __init__(self, runs: Sequence[StoredRun], procedure: str) -> None:
-        custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # columns show only a non-default one
+        custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # empty for the built-in one
         self.scenarios_by_claim = _scenarios_by_claim(trial for stored in runs for trial in stored.scenarios)
         self.by_column: dict[Column, list[tuple[RunRecord, ScenarioRecord]]] = {}
         for stored in runs:
@@ -145,7 +145,7 @@ def _explain_not_checked(claim: Claim, cell: Cell, passed_count: int) -> str:
     """Explain why a claim is not checked in a column in which `passed_count` trials of its scenarios passed."""
     counts = cell.counts
     reason = next((scenario.reason for scenario in cell.scenarios if scenario.reason), "")
-    tried = counts.broken + counts.unknown
+    tried = counts.broken + counts.unknown  # trials that ran but gave no conclusive verdict
     if tried:
         return f"tried {tried} {'time' if tried == 1 else 'times'} without a result" + (f": {reason}" if reason else "")
     if counts.skipped:
