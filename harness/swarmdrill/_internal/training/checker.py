@@ -43,8 +43,6 @@ class SwarmCheck:
     """One check of a swarm against `healthy_state`, its state before the fault.
 
     `service` is the service that users call, and `expected_version` the Docker version that all nodes must run, if any.
-    By machine name, `_facts` has files and processes, and `_engines` each running engine's answers. An engine that does
-    not answer has an empty `version`. Checks add to `_unresponsive_machines` whenever a query times out.
     """
 
     def __init__(
@@ -55,23 +53,23 @@ class SwarmCheck:
         with ThreadPoolExecutor(1) as pool:  # query Docker while the nodes' files and processes are read
             engines_future = submit_traced(pool, lambda: cluster.on_each(query_engine, self._cluster.machines))
             read_facts = partial(read_node_facts, cluster.machines)
-            self._facts: Mapping[str, NodeFacts] = cluster.on_each(read_facts, cluster.machines)
+            self._facts: Mapping[str, NodeFacts] = cluster.on_each(read_facts, cluster.machines)  # by machine name
+        # Keep only the answers of running engines. An engine that does not answer has an empty `version`.
         self._engines = {name: each for name, each in engines_future.result().items() if self._facts[name].is_running}
         self._manager_views = {name: each.manager_view for name, each in self._engines.items()}
+        # The machines whose Docker runs but does not answer. The checks update this when their own queries time out.
         self._unresponsive_machines = tuple(name for name, each in self._engines.items() if not each.version)
 
     def result(self) -> RepairCheckResult:
-        """Return each machine's most urgent problem and the swarm's problems, or if there are none, traffic problems.
-
-        Raises LabBroken if a machine is unreachable.
-        """
+        """Return each machine's most urgent problem, then the swarm's. Raises LabBroken if a machine is unreachable."""
         min_uptime_seconds = min((each.uptime_seconds for each in self._facts.values() if each.is_running), default=0)
         with ThreadPoolExecutor(1) as pool:
             swarm_future = submit_traced(pool, lambda: list(self._check_swarm()))
             machine_findings = list(filter(None, map(self._most_urgent_problem, self._cluster.machines)))
-            # Traffic cannot recover while a machine or an object is missing, so report those first.
+            # Traffic cannot recover while anything else is wrong, so it is reported only if nothing else is found.
+            # It is probed before the swarm check has ended, and the result is dropped if that check finds a problem.
             traffic_findings = [] if machine_findings or self._leader is None else list(self._check_traffic())
-        swarm_findings = swarm_future.result() or traffic_findings  # traffic counts only if the swarm is intact
+        swarm_findings = swarm_future.result() or traffic_findings
         findings = (*machine_findings, *swarm_findings)
         return RepairCheckResult(findings, min_uptime_seconds, self._unresponsive_machines)
 
@@ -126,12 +124,12 @@ class SwarmCheck:
         elif swarm.matches("locked"):
             yield _Problem(message("its swarm is locked"), message("it stays inactive until it is unlocked"))
         elif swarm.error and not (swarm.matches("active") and is_leaderless_error(swarm.error)):
-            # Only the state `error` is final; the others can heal.
+            # An active node that only lacks a leader is handled below. Of the swarm states, only `error` cannot heal.
             what = message("Docker reports: {error}", error=swarm.error)
             yield _Problem(what, self._impact_of_absence(machine), is_transient=not swarm.matches("error"))
         elif facts.swarm_id and facts.swarm_id != self._healthy_state.cluster_id:
             yield _Problem(message("it is in another swarm"), message("that swarm has none of your objects"))
-        elif swarm.error or not swarm.state:  # an error here can only be that of a missing leader
+        elif swarm.error or not swarm.state:  # it says that it has no leader, or is still waiting for one
             why = message("an election needs a connected majority of the managers")
             yield _Problem(message("it gets no answer from a leader"), why, is_transient=True)
         elif not swarm.matches("active"):
@@ -248,7 +246,7 @@ class SwarmCheck:
             if self._may_have_unseen_leader():
                 why = message("this result is based only on timeouts; on a busy host, raise --timeout-scale")
                 running_managers = (each.name for each in self._cluster.managers if each.name in self._engines)
-                self._unresponsive_machines = tuple(running_managers)
+                self._unresponsive_machines = tuple(running_managers)  # replaced: only managers can hide a leader
             yield RepairFinding("", message("no manager reports a leader"), why, is_transient=True)
             return
         why = message("a stale entry counts as a node that is down, and may count towards the quorum")

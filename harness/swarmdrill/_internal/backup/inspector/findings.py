@@ -173,7 +173,7 @@ def check_log_end(files: StateFiles, log: RaftLog) -> Iterator[Finding]:
             ),
             message("Docker silently drops the later entries, so the latest changes are lost"),
         )
-    elif log.torn_write_location and is_hot_copy(files):
+    elif log.torn_write_location and is_hot_copy(files):  # harmless: the engine was in the middle of a write
         problem = message("the last write to its log is incomplete: {place}", place=log.torn_write_location)
         yield Finding(Weight.NOTE, problem, message("Docker ignores that entry"))
     elif place := log.torn_write_location:

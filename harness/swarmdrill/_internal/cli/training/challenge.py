@@ -91,12 +91,12 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if target is not None and action != "check":
         raise UsageProblem(message("{what} applies to the current challenge and takes no name", what=action))
     lab = default_lab()
-    ended_since = time.time() - GAME_DAY_AFTERMATH_SECONDS
+    aftermath_start = time.time() - GAME_DAY_AFTERMATH_SECONDS
     try:
         return _act_on_challenge(action, target, lab, printer, settings)
     except (SwarmdrillError, OSError):
         # A game day removes its lab as soon as it ends, which can be in the middle of this command.
-        ending = scores.find_game_day_end(lab, ended_since)
+        ending = scores.find_game_day_end(lab, aftermath_start)
         if ending is None:
             raise
     if action != "check" or ending != "repaired":  # reached only if the action failed because a game day has ended
@@ -114,7 +114,7 @@ def _print_list(language: str) -> None:
 
 
 def _act_on_challenge(action: str, target: str | None, lab: Lab, printer: Printer, settings: Settings) -> ExitStatus:
-    command_history.record_ssh_command(lab, "manager1", f"swarmdrill challenge {action}")
+    command_history.record_ssh_command(lab, "manager1", f"swarmdrill challenge {action}")  # only in a game day
     if command_history.is_recording(lab) and not challenge_state.has_challenge(lab):
         raise UsageProblem(message("a game day is running, and nothing has broken yet"))
     state = challenge_state.load_challenge_state(lab)
@@ -165,7 +165,7 @@ def _start(target: str, printer: Printer, settings: Settings, *, is_self_test: b
             scores.record_score(lab, state, "started")
         finally:
             cluster.close()
-            if not lab.is_kept:
+            if not lab.is_kept:  # after a self-test or a failed setup
                 removal.destroy_and_remove(lab, clock)
     print(f"\n{redact(briefing.challenge_brief(state, printer.language))}\n")
     usage = message("log in: swarmdrill ssh manager1    check: swarmdrill challenge check    end: swarmdrill down")
@@ -201,7 +201,7 @@ def _check(lab: Lab, state: ChallengeState, step: str | None, printer: Printer, 
         _print_next_step(state, printer)
         return ExitStatus.GOOD
     with _connect_to_lab(lab, settings) as cluster:
-        if step is not None or open_steps:
+        if step is not None or open_steps:  # the whole swarm is judged only after all steps are done
             number = open_steps[0] if step is None else int(step)
             return _check_step(cluster, lab, state, number, printer)
         verdict = judge_challenge(cluster, state)
@@ -213,7 +213,7 @@ def _check(lab: Lab, state: ChallengeState, step: str | None, printer: Printer, 
             findings = [each.describe() for each in verdict.findings if each.machine == machine.name]
             printer.print_row(machine.name, findings[0] if findings else message("healthy"))
         for each in verdict.findings:
-            if not each.machine:
+            if not each.machine:  # a finding about the whole swarm
                 printer.print_row("-", each.describe())
     return _report_verdict(lab, verdict, printer)
 
@@ -242,7 +242,7 @@ def _check_step(cluster: Cluster, lab: Lab, state: ChallengeState, number: int, 
     failed_on, timed_out_on = challenge_setup.check_step(cluster, step)
     title = step.title.in_language(printer.language)
     if failed_on:
-        state.after_check(time.time(), transient_findings=()).save(lab)
+        state.after_check(time.time(), transient_findings=()).save(lab)  # restarts the time allowed for healing
         printer.print_message(
             message("step {number} is not done on {machines}: {title}", number=number, machines=failed_on, title=title)
         )

@@ -1,8 +1,4 @@
-"""Run one drill: deploy the stacks, take two backups, cause a disaster, restore, and reach a verdict.
-
-The drill's journal collects findings (failures and warnings) and doubts (`unknown_causes`, such as a lab failure, which
-make the verdict unknown). The monitor creates configs at known times: these canary writes show what a restore loses.
-"""
+"""Run one drill: deploy the stacks, take two backups, cause a disaster, restore, and reach a verdict."""
 
 import hashlib
 import time
@@ -64,7 +60,7 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
         with servers.attribute_errors_to_failed_servers(cluster):
             if _run_both_backups(deployment):
                 engine_activity = backup_checks.read_engine_activity(cluster)
-                with checking_backups(context, engine_activity):
+                with checking_backups(context, engine_activity):  # inspects the backup's files while the block runs
                     _wait_for_canary_write(context)
                     restore_point = restore.read_restore_point(deployment)  # what the restore must bring back
                     disaster_began_at = time.time()
@@ -89,7 +85,10 @@ def _run_both_backups(deployment: Deployment) -> bool:
 
 
 def _wait_for_canary_write(context: DrillContext) -> None:
-    """Wait for a canary write after the start of the last backup. Without one, the RPO cannot be measured."""
+    """Wait for a canary write after the start of the last backup. Without one, the RPO cannot be measured.
+
+    A canary write is a config that the monitor creates at a known time, to show what a restore loses.
+    """
     since = context.journal.backups[-1].started_at
     what = message("a write succeeds after the start of the backup")
     context.cluster.wait(what, partial(context.monitor.poll_write_since, since), seconds=CANARY_WRITE_SECONDS)
@@ -99,7 +98,7 @@ def _cause_disaster(context: DrillContext, disaster: DisasterName, restore_point
     registry = servers.registry_of(context.drill, context.roles.client)
     stack_names = tuple(context.request.stacks)
     target = DisasterTarget(context.roles, stack_names, restore_point.state, context.data_tracker, registry)
-    context.assign_roles(cause_disaster(disaster, target))
+    context.assign_roles(cause_disaster(disaster, target))  # the disaster may have replaced machines
     context.monitor.watch_tasks()
 
 
@@ -129,14 +128,14 @@ def _measure_and_check_targets(
 
 
 def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *, during_disaster: bool) -> None:
-    """Record why the drill cannot continue, as a doubt. Lost machines or a lost leader after a step are findings."""
+    """Record why the drill cannot continue: as a finding if the steps left no leader, and otherwise as a doubt."""
     cluster, journal = context.cluster, context.journal
-    doubt = message("the drill could not continue: {why}", why=summarize_error(problem))
+    doubt = message("the drill could not continue: {why}", why=summarize_error(problem))  # makes the verdict unknown
     if during_disaster:  # the disaster failed, not the procedure
         journal.unknown_causes.append(doubt)
         return
     step_runs = [run for run in context.step_runner.runs if run.phase != "prepare"]  # the procedure's steps
-    # A machine is lost if a step's command broke the connection to it, and it is still unreachable.
+    # Also record a finding for each machine that is still unreachable after a step broke the connection to it.
     disconnecting_commands = {run.machine: run.step.run for run in step_runs if run.result.connection_lost}
     lost_machines = [name for name in disconnecting_commands if not _is_reachable(context.roles.all_machines, name)]
     for name in lost_machines:
@@ -166,6 +165,7 @@ def find_unknown_causes(
         yield from find_culprit(failure_causes, health).explanation  # the lab's or Docker's part in it, if any
     else:
         yield from measure.find_undecided_targets(measurements, context.drill.targets)
+    # A missed time target alone may be a measuring error, because a busy host sends the probes late.
     if failure_causes == {Cause.TARGET_MISSED} and not _is_target_clearly_missed(context, measurements):
         yield message("The host was too busy to send probes on time, so it is unknown whether the target was met")
 
@@ -208,7 +208,7 @@ def _build_outcome(
     engine_activity: backup_checks.EngineActivity,
     seconds: float,
 ) -> DrillOutcome:
-    """Reach the verdict from the findings and doubts, and store it with its evidence and measurements."""
+    """Reach the verdict from the findings (failures and warnings) and the doubts (causes of an unknown verdict)."""
     context = deployment.context
     journal = context.journal
     checkpoints = journal.checkpoints  # the observation and check results after each backup and after the restore
@@ -244,7 +244,7 @@ def _build_outcome(
             )
             for run in context.step_runner.runs
         ),
-        docker=tuple(str(each.line) for each in health.docker),
+        docker=tuple(str(each.line) for each in health.docker),  # Docker's own failures
         remarks=tuple(dict.fromkeys(context.step_runner.remarks)),
         artifacts=dict(_archive_digests(journal.backups)) or None,
         seconds=round(seconds, 1),

@@ -1,8 +1,4 @@
-"""Rehearse an upgrade in a lab: upgrade the nodes step by step, then test rollbacks and interrupted upgrades.
-
-`results.changes` lists how the upgraded swarm differs from the baseline, and any timeout that prevented reading it.
-The plan's `swarm_copy` is the user's swarm to restore from a backup, if any. The lab's `pace` is its slowdown factor.
-"""
+"""Rehearse an upgrade in a lab: upgrade the nodes step by step, then test rollbacks and interrupted upgrades."""
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -55,7 +51,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     Raises UsageProblem if the stack or the backup fails before the upgrade, and LabBroken if the lab fails.
     """
     request, notes = results.plan.request, results.notes
-    results.speed = LabSpeed(cluster.lab.plan().pace, upgrade.max_leaderless_seconds(cluster))
+    results.speed = LabSpeed(cluster.lab.plan().pace, upgrade.max_leaderless_seconds(cluster))  # pace: slowdown factor
     context = _create_context(drill_request, cluster, client, results)
     image_archives = results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
     images = ImageTracker(context, notes.missing_images, image_archives)
@@ -64,6 +60,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         context, engine_by_node, cluster.daemon_json, workarounds=notes.docker_failures, image_tracker=images
     )
     try:
+        # Prepare: deploy the workload, record its baseline, and take the backup that a rollback restores.
         _fetch_engines(installer, request.versions)
         with _attributing_early_timeouts(cluster):
             deployment = _deploy(installer, results)
@@ -75,13 +72,15 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
             notes.not_covered.append(message("the contents and rollback of cluster volumes (only names are compared)"))
         began = time.time()
         placements = comparison.read_placements(cluster)  # the nodes on which each service's tasks run
+        # Upgrade the nodes, and compare the result with the baseline.
         engine_history = _run_steps(installer, deployment, membership, results)
         results.load = _measure_load(deployment, results.steps, began)
         results.comparison = _compare_with_baseline(deployment, restore_point, cluster_volumes, placements, results)
         _require_changes_caused_by_upgrade(cluster, results)
+        # Test the rollback from the last step. At full depth, also test the earlier steps and interruptions.
         overload_guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
         rollback_tester = RollbackTester(installer, overload_guard, request.versions[0], results.rollbacks)
-        rollback_works = rollback_tester.test_rollback(len(results.steps), restore_point)  # from the last step
+        rollback_works = rollback_tester.test_rollback(len(results.steps), restore_point)
         early_end_reason = NO_MESSAGE
         if rollback_works and request.depth is Depth.FULL:
             try:
@@ -120,7 +119,7 @@ def _fetch_engines(installer: DockerInstaller, versions: Sequence[str]) -> None:
     for name in versions[1:]:  # the lab already runs the first version
         why_not_in_place = installer.stage_packages(installer.cluster.machines, name)  # empty on success
         if why_not_in_place:
-            installer.build_replacement_image(name)
+            installer.build_replacement_image(name)  # the nodes will be recreated from this image
 
 
 @contextmanager
@@ -135,12 +134,12 @@ def _attributing_early_timeouts(cluster: Cluster) -> Iterator[None]:
 
 
 def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
-    """Deploy the workload, after restoring the user's swarm if the plan has a backup of it."""
+    """Deploy the workload, after restoring the user's own swarm if the plan has a backup of it (`swarm_copy`)."""
     context, swarm_copy = installer.context, results.plan.swarm_copy
     if swarm_copy:
         results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer)
-    mixed_versions.start_spare_engine(context.roles.client)
-    deployment = deploy_workload(context, probe_restarts_last=True)
+    mixed_versions.start_spare_engine(context.roles.client)  # it later tests joining a mixed-version swarm
+    deployment = deploy_workload(context, probe_restarts_last=True)  # the monitor restarts the probe service
     if context.drill.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
     if not swarm_copy:
@@ -210,7 +209,7 @@ def _run_steps(
             engine_history[len(results.steps)] = dict(installer.engine_by_node)
     except ConditionNotMet as problem:
         text = message("the swarm cannot be managed: {why}", why=summarize_error(problem))
-        results.changes += [timeout_finding(text)]
+        results.changes += [timeout_finding(text)]  # reported with the differences from the baseline
     return engine_history
 
 
@@ -291,7 +290,7 @@ def _compare_with_baseline(
     placements: Mapping[str, Placement],
     results: UpgradeResults,
 ) -> ComparisonResult:
-    """Compare the upgraded swarm with the baseline, and add the differences to `results.changes`."""
+    """Compare the upgraded swarm with the baseline, and add the differences or a timeout to `results.changes`."""
     cluster = deployment.context.cluster
     is_complete = False
     unbalanced: list[str] = []
@@ -323,7 +322,7 @@ def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults
 
 def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults) -> None:
     """Test interruptions and each step's rollbacks, and stop at the first failure. The outcomes go into `results`."""
-    # Downgrades can repeat a mix of versions. Test each mix once, at its last step, unless no node is upgraded in it.
+    # Downgrades can repeat a mix of versions. Test each mix once, at its last step, and skip the all-original one.
     last_step_by_engines = {}  # the key is the tuple of all nodes' versions
     for number, engine_by_node in engine_history.items():
         if set(engine_by_node.values()) != {rollback_tester.original_engine}:

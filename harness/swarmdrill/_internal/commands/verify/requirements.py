@@ -95,7 +95,7 @@ def _unmet_placement(
     constraints = needs.constraints
     restored = (node for node in backup.nodes if node.id in backup.restored_ids)
     restored_matches = [node for node in restored if meets_constraints(node, lab.engine, constraints)]
-    if restored_matches:
+    if restored_matches:  # a lab node meets the constraints, so only its availability can block the tasks
         if all(node.details["availability"] != "active" for node in restored_matches):
             yield RequirementKind.AVAILABILITY, message("drained or paused: {nodes:,}", nodes=restored_matches)
         return
@@ -106,13 +106,13 @@ def _unmet_placement(
             wanted=constraints,
             nodes=unrestored_matches,
         )
-        yield RequirementKind.CONSTRAINT_HERE, what
+        yield RequirementKind.CONSTRAINT_HERE, what  # unmet only in the lab
     elif any(is_met is None for _, is_met in results):  # a restored manager's original engine is unknown
         what = message("no lab node satisfies {wanted:,}, but the original managers might", wanted=constraints)
         yield RequirementKind.CONSTRAINT_HERE, what
     else:
         what = message("no node in the backup satisfies {wanted:,}", wanted=constraints)
-        yield RequirementKind.CONSTRAINT_IN_BACKUP, what
+        yield RequirementKind.CONSTRAINT_IN_BACKUP, what  # unmet in production too
 
 
 def meets_constraints(node: StoredObject, engine: EngineTraits | None, constraints: Sequence[str]) -> bool | None:

@@ -165,7 +165,7 @@ class Lab:
             try:
                 yield
             finally:
-                if not self.directory.exists():
+                if not self.directory.exists():  # the lab was removed, or never created
                     self.lock_file.unlink()
 
     def process_token(self) -> str:

@@ -2,8 +2,7 @@
 
 A query is a command in a service's container whose output must survive a restore. A store is a volume or bind mount.
 `declared` is the `data:` section of drill.yaml, with the services and stores that it names. Its `seed` steps create the
-initial data, and its `change` steps modify it before each backup. The baseline is the query results before a backup.
-A stand-in service runs a stub in place of its own image, so its steps and queries are skipped.
+initial data, and its `change` steps modify it before each backup.
 """
 
 import hashlib
@@ -60,7 +59,7 @@ def run_private_steps(
         command, machines = step.run, step.on
         if step.service:  # run the step in one of the service's containers, through `docker exec`
             service = min(declared.resolve_services(step.service))  # the preflight check allows only one match
-            if service in declared.stand_in_services:
+            if service in declared.stand_in_services:  # it runs a stub in place of its own image
                 continue
             task = next((each for each in _all_containers(roles.cluster) if each.service == service), None)
             if task is None:
@@ -89,7 +88,7 @@ def run_queries(declared: DeclaredData, cluster: Cluster, stores: Collection[Sto
 def record_baseline_queries(
     declared: DeclaredData, cluster: Cluster, stores: Collection[Store] = ()
 ) -> dict[str, QueryResult]:
-    """Wait until each query prints the same output twice in every task, and return the results.
+    """Wait until each query prints the same output twice in every task, and return these pre-backup results.
 
     A result that never becomes steady has its `problem` set. Raises UsageProblem if a query has no steady result.
     """
@@ -124,7 +123,7 @@ def _wait_for_steady_results(
         cluster.wait(message("the query works before the backup"), run_twice_and_compare, seconds=_STEADY_SECONDS)
     except ConditionNotMet as problem:
         require_healthy_lab(cluster, reasons=[timeout_finding(summarize_error(problem))])
-        if all(each.problem for each in latest_results.values()):  # one steady task would be enough
+        if all(each.problem for each in latest_results.values()):  # fail only if no task has a steady result
             text = message("{problems:;}", problems=[summarize_error(problem), *error_outputs[-1:]])  # the last, if any
             raise declared.drill.file.error_at(("data", "queries", query_index), text) from None
     return latest_results
@@ -142,6 +141,7 @@ def _why_unusable(result: QueryResult, repeated: QueryResult | None) -> Message:
 
 
 def _runnable_query_indexes(declared: DeclaredData) -> list[int]:
+    """Return the indexes of the queries, except those of stand-in services, which run a stub and not their image."""
     services_per_query = (declared.resolve_services(query.service) for query in declared.data.queries)
     return [index for index, services in enumerate(services_per_query) if not services & declared.stand_in_services]
 
@@ -156,7 +156,7 @@ def _run_query(
     volume_names = declared.stores_for_query(query)
     existing_names = [each.name for each in stores if matches_any_name(each, volume_names)]
     default_store = min(existing_names or volume_names, default="")
-    blank_result = QueryResult(store=default_store, service=service, query=f"data.queries.{index}")
+    blank_result = QueryResult(store=default_store, service=service, query=f"data.queries.{index}")  # a template
     oldest_first = sorted((each for each in running if each.service == service), key=lambda each: each.created_at)
     # Keep the newest container of each place: a slot (replica number) or, for a global service, a machine.
     task_by_place = {each.slot or each.machine: each for each in oldest_first}

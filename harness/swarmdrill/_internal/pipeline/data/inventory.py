@@ -70,7 +70,8 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
     anonymous_names = {name for _, name in mounted_sources - spec_sources if _ANONYMOUS_VOLUME_NAME.fullmatch(name)}
     anonymous_in_tasks = anonymous_names & {mount.source for task in tasks for mount in task.mounts}
     named_sources = {(kind, source) for kind, source in mounted_sources if source not in anonymous_in_tasks}
-    for kind, source in spec_sources:  # add what no container mounts; `data-1` counts as mounting `data-{{.Task.Slot}}`
+    for kind, source in spec_sources:  # add the sources that a spec names but no container mounts
+        # A source may be a template: a container that mounts `data-1` counts as mounting `data-{{.Task.Slot}}`.
         if not any(matches_template(mounted, source) for _, mounted in mounted_sources):
             named_sources.add((kind, source))
     named_stores = {store for kind, source in named_sources for store in _stores_of_source(kind, source, volumes)}
@@ -179,7 +180,7 @@ def _with_inherited_policy(store: Store, stores: Sequence[Store], running: Seque
     """Give an unlisted anonymous volume the policy of the nearest enclosing store, if `data` lists that store."""
     if not store.is_anonymous or store.policy != "unlisted":
         return store
-    task = next(each for each in running if each.mount_of(store))
+    task = next(each for each in running if each.mount_of(store))  # an anonymous volume belongs to one task
     by_target = {mount.target: each for each in stores if (mount := task.mount_of(each)) and not each.is_anonymous}
     parent_paths = map(str, PurePosixPath(store.target).parents)  # the nearest first
     enclosing = next((by_target[path] for path in parent_paths if path in by_target), None)

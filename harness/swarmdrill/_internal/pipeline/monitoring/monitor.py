@@ -2,7 +2,7 @@
 
 A mark is a config that is created every few seconds. The marks that a restore loses measure the data loss.
 Network probes (HTTP, TCP) are sent by the `ask-pages` script on the client, a machine outside the swarm. Exec probes
-run a command in a container. The probe service is unrelated: it is swarmdrill's own service, which tests discovery.
+run a command in a container.
 Engines are polled at an extra socket, because a request to /run/docker.sock would make systemd start a stopped engine.
 """
 
@@ -132,7 +132,7 @@ class Monitor:
     _network_probes_started_at: float = 0.0
     _write_manager: Machine | None = None  # writes the marks; the manager that last named a leader
     _mark_numbers: Iterator[int] = field(default_factory=lambda: count(1))
-    _previous_samples: Samples = field(default_factory=dict)  # from before the network probes were restarted
+    _previous_samples: Samples = field(default_factory=dict)  # from before the last `start_network_probes`
     readiness_samples: list[Sample] = field(default_factory=list)  # each passes if all nodes were ready
     # The time and the ids of the user's running tasks, from `watch_tasks` on.
     task_samples: list[tuple[float, frozenset[str]]] = field(default_factory=list)
@@ -155,7 +155,7 @@ class Monitor:
         self._start_thread(message("in the background: list the running tasks"), self._poll_tasks)
 
     def restart_probe_tasks(self) -> None:
-        """From now on, replace the probe service's missing tasks, for a service that Swarm does not restart."""
+        """From now on, restart the tasks of the probe service (swarmdrill's own discovery test) in place of Swarm."""
         self._start_thread(message("in the background: restart the drill's own tasks"), self._run_probe_restarts)
 
     def _run_probe_restarts(self) -> None:
@@ -291,8 +291,8 @@ class Monitor:
             self._write_manager, problem, sent_at = self._find_manager()  # `problem` is empty if there is a leader
             # A starting engine holds requests until its swarm is up. So a late answer is a failure, then a success.
             if not problem and time.time() - sent_at > LATE_SECONDS * self.interval_factor:
-                self.management_samples.append(Sample(sent_at, error="no answer yet"))
-                sent_at = time.time()
+                self.management_samples.append(Sample(sent_at, error="no answer yet"))  # the outage starts here
+                sent_at = time.time()  # date the success at the answer, not at the request
             self.management_samples.append(Sample(sent_at, error=problem))
 
     def _run_timed_writes(self) -> None:
@@ -346,7 +346,7 @@ class Monitor:
             self.timed_writes.append(TimedWrite(name, requested_at=began_at, acknowledged_at=time.time()))
 
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
-        """Run each exec probe when due. One without a container is cheap, so retry it sooner to time the recovery."""
+        """Run each exec probe when due. While it finds no container, retry at once: it is cheap and times recovery."""
         due_at = dict.fromkeys(probes, 0.0)  # monotonic times
         slowdown = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
         while not self._stop_event.wait(EXEC_POLL_SECONDS * slowdown):

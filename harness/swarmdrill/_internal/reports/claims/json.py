@@ -1,8 +1,4 @@
-"""Serialize the claims matrix (each claim's results by engine version) as JSON, following `claims.schema.json`.
-
-The published format keeps older names. A `trouble` is a known issue, a `sighting` a distinct observation, and
-`strays` are unregistered claims. `mended` counts workarounds, `untold` unlisted trials, and `today` current results.
-"""
+"""Serialize the claims matrix (each claim's results by engine version) as JSON, following `claims.schema.json`."""
 
 import json
 from dataclasses import asdict
@@ -28,10 +24,13 @@ def as_json(matrix: Matrix) -> str:
 
 
 def build_claims_document(matrix: Matrix) -> json_models.ClaimsDocument:
+    # Several published field names differ from the names in the code, and must stay as they are.
     return json_models.ClaimsDocument(
         columns=tuple(json_models.ColumnEntry(column.engine, column.provider) for column in matrix.columns),
         summary=json_models.Summaries(
-            claim=_summary(matrix.rows_of_kind("claim")), trouble=_summary(matrix.rows_of_kind("trouble"))
+            # The published format calls a known issue a "trouble".
+            claim=_summary(matrix.rows_of_kind("claim")),
+            trouble=_summary(matrix.rows_of_kind("trouble")),
         ),
         claims=tuple(_claim(row) for row in matrix.rows),
         runs=tuple(_run(entry, matrix.procedure) for entry in matrix.ledger),
@@ -54,9 +53,9 @@ def _claim(row: ClaimRow) -> json_models.ClaimEntry:
         text=claim.text,
         source=json_models.SourceEntry(claim.source, claim.url),
         because=claim.because,
-        out_of_reach=claim.out_of_reach,
+        out_of_reach=claim.out_of_reach,  # why no scenario can check the claim, if none can
         written=json_models.WrittenEntry(**asdict(claim.written)),
-        never_varied=row.never_varied,
+        never_varied=row.never_varied,  # expected to vary, but all stored runs agree
         finding=row.finding,
         unexpected=row.unexpected,
         cells=tuple(_cell(cell) for cell in row.cells),
@@ -73,10 +72,10 @@ def _cell(cell: Cell) -> json_models.CellEntry:
         depends_on_scenario=cell.depends_on_scenario,
         reason=cell.reason,
         counts=_counts(cell.counts),
-        held_share_95=_round_interval(cell.interval),
+        held_share_95=_round_interval(cell.interval),  # the 95% confidence interval of the share of trials that held
         scenarios=tuple(_scenario(scenario) for scenario in cell.scenarios),
         outdated=_counts(cell.outdated_counts),
-        mended=dict(cell.workarounds),
+        mended=dict(cell.workarounds),  # how often each workaround was applied
     )
 
 
@@ -89,7 +88,7 @@ def _scenario(scenario: ScenarioEvidence) -> json_models.ScenarioEntry:
         reason=scenario.reason,
         command=scenario.command,
         sightings=tuple(_observation(observation) for observation in scenario.observations),
-        untold=scenario.unlisted_trials,
+        untold=scenario.unlisted_trials,  # the trials that `sightings` does not list
     )
 
 
@@ -113,7 +112,7 @@ def _round_interval(interval: tuple[float, float] | None) -> tuple[float, float]
 
 def _run(entry: LedgerEntry, procedure: str) -> json_models.RunEntry:
     run = entry.stored.run
-    left_out = entry.count_other_procedures(procedure)
+    left_out = entry.count_other_procedures(procedure)  # the run's results for other procedures, counted by name
     entry_class = partial(json_models.MixedRunEntry, left_out=dict(left_out)) if left_out else json_models.RunEntry
     return entry_class(
         id=run.id,
@@ -129,5 +128,5 @@ def _run(entry: LedgerEntry, procedure: str) -> json_models.RunEntry:
         failed=entry.count_with_status("failed"),
         broken=entry.count_with_status("broken"),
         commit=run.commit,
-        today=entry.counts.get(EvidenceStatus.TODAY, 0),
+        today=entry.counts.get(EvidenceStatus.TODAY, 0),  # the number of results that are not outdated
     )

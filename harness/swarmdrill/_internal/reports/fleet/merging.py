@@ -101,7 +101,7 @@ def _combine_runs(runs: Sequence[ShardRun], known_missing: Sequence[Message], fa
 
 
 def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
-    """Add a shard's nonzero exit code as a problem, but only if that worsens the status that the records give."""
+    """Add a shard's nonzero exit code as a problem, but only if that worsens the merged status so far."""
     last_command = attempts.read_last_attempt(shard.directory)  # the swarmdrill command that ran the shard
     if last_command and last_command.status is not None:
         exit_code = status = last_command.status  # swarmdrill's exit codes are the values of `ExitStatus`

@@ -1,7 +1,6 @@
 """Draw a scenario's timeline as SVG: one lane per machine, with its Raft role and its state.
 
 A state is a version of the swarm's data, identified by a letter. A scene is a snapshot of all machines at one moment.
-A sample is a periodic reading of a machine. A mark is a symbol for an event. A box is a labelled span of time in a row.
 """
 
 from collections.abc import Callable, Iterator
@@ -40,7 +39,7 @@ def _duration(timeline: ScenarioTimeline) -> float:
 
 
 def as_svg(timeline: ScenarioTimeline, title: Message, language: str = "en") -> str:
-    """Render the timeline deterministically. It must have at least one sample."""
+    """Render the timeline deterministically. It must have at least one sample (a periodic reading of a machine)."""
     if timeline.final_status in _FAILURE_TITLES:
         title = message("{title}: {status}", title=title, status=_FAILURE_TITLES[timeline.final_status])
     canvas = _Canvas(timeline, language)
@@ -81,9 +80,9 @@ class _Canvas:
             for letter, objects in timeline.state_descriptions.items()
         }
         self.top = 42  # the y position of the next row; the first is below the title
-        self.boxes: list[SvgBox] = []
+        self.boxes: list[SvgBox] = []  # labelled spans of time
         self.texts: list[tuple[float, float, str]] = []  # x, y, text
-        self.marks: list[tuple[float, float, str]] = []  # x, y, scene kind
+        self.marks: list[tuple[float, float, str]] = []  # symbols for events: x, y, scene kind
 
     def add_phase_row(self) -> None:
         """Add a row of the steps (timed phases) that are not nested in another step."""
@@ -146,6 +145,7 @@ class _Canvas:
                 if span.what == phase
             ]
             for began, ended in intervals:
+                # The "leaderless" style is borrowed for its colour; these boxes are not about the leader.
                 label = message("{what} after {seconds:.0f} s", what=phase, seconds=ended - began)
                 self._add_box(self._x_position(began), self._x_position(ended), THIN_ROW_HEIGHT, "leaderless", label)
             if intervals:

@@ -21,9 +21,9 @@ from swarmdrill._internal.lab.machines.lab import TRAINEE_NAME_PATTERN, Lab
 from swarmdrill._internal.training.challenge import HINT_COUNT
 from swarmdrill._internal.training.challenge_state import ChallengeState, has_challenge
 
-# A game day (a timed repair exercise) is stopped by its clock, by Ctrl-C or by a lab failure.
+# A game day (a timed repair exercise) ends "repaired", or "stopped" by its clock, by Ctrl-C or by a lab failure.
 GameDayEnd = Literal["repaired", "stopped"]
-ScoreEvent = Literal["started", "hint", "shown", "solved", GameDayEnd]
+ScoreEvent = Literal["started", "hint", "shown", "solved", GameDayEnd]  # shown: `challenge solve` did the work
 GAME_DAY = "gameday"
 PERSONAL_JOURNAL = "challenges.jsonl"  # in the state directory
 
@@ -60,8 +60,8 @@ def _journal_file(seat: str) -> Path:
 
 def record_score(lab: Lab, state: ChallengeState, event: ScoreEvent) -> None:
     """Append an event to the journal of the lab's trainee. Does nothing if their class has ended."""
-    file = _journal_file(lab.directory.name)
-    if file.parent.is_dir():
+    file = _journal_file(lab.directory.name)  # a trainee's lab is named after their seat
+    if file.parent.is_dir():  # the directory is gone once the class has ended
         challenge = GAME_DAY if state.hidden else Path(state.name).name  # a game day's fault is secret
         entry = ScoreEntry(challenge, attempt=state.at, what=event, at=time.time())
         with file.open("ab", buffering=0) as journal:

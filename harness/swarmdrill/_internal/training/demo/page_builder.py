@@ -2,8 +2,6 @@
 
 Each step is shown with its purpose and output. The summary lists the tested claims, which are statements about Docker.
 A swarm state is the set of objects that a manager or backup holds, and pages label each distinct one with a letter.
-A story is a scenario's written introduction and questions, and a narration is the written purpose of one step.
-A verdict is the result of one of the scenario's checks. The timeline tracks each machine's state from the events.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -78,7 +76,7 @@ def build_pages(events: Iterable[Event], claims: Mapping[str, Claim], language: 
         if isinstance(event, ScenarioStarted | ScenarioFinished):
             is_running = isinstance(event, ScenarioStarted)
         yield from map(builder.with_step_and_machines, builder.pages_for(event))
-    if is_running:
+    if is_running:  # the events ended before the scenario did
         yield from map(builder.with_step_and_machines, builder.closing_pages("cut off"))
 
 
@@ -95,12 +93,12 @@ class _PageBuilder:
         self._language = language
         self._translate = partial(translated, language=language)
         self._claims = claims
-        self._timeline = ScenarioTimeline()
+        self._timeline = ScenarioTimeline()  # tracks each machine's role and state from the events
         self._scenario_name = ""
         self._step_number = 0
         self._quiz = Quiz("", (), language)  # replaced when the scenario starts
         self._commands_by_phase: dict[int, list[CommandFinished]] = {}  # for each open phase, by its step id
-        self._verdicts: list[VerdictGiven] = []
+        self._verdicts: list[VerdictGiven] = []  # the results of the scenario's checks so far
         self._pending_lines: list[str] = []  # output that is held back for the next page
         self._open_election_questions: dict[int, _ElectionQuestion] = {}  # by step id
         self._last_table_content: object = []  # each machine's role, state letter and backups in the latest table
@@ -145,7 +143,7 @@ class _PageBuilder:
 
     def _introduction_pages(self, event: ScenarioStarted) -> Iterator[Page]:
         self._scenario_name = event.name
-        story = load_story(event.name)
+        story = load_story(event.name)  # the scenario's written introduction and questions, if it has any
         self._quiz = Quiz(event.name, story.questions if story else (), self._language)
         text = story.story.in_language(self._language) if story else self._translate(_DEFAULT_INTRODUCTION)
         yield Page(PageKind.TITLE, self._translate(event.title), (text,))
@@ -172,7 +170,7 @@ class _PageBuilder:
         self._step_number += 1
         yield from self._quiz.ask_before(event.title)
         prose = []
-        if narration := find_narration(event.title):
+        if narration := find_narration(event.title):  # the step's written purpose
             prose.append(message("Why: {why}", why=narration.purpose))
             prose.append(message("Watch for: {look}", look=narration.watch_for))
         yield Page(PageKind.STEP, self._translate(event.title).strip(), tuple(map(self._translate, prose)))
@@ -336,7 +334,7 @@ def explain_election(leader: str, before: MachineStates, after: MachineStates) -
         return message("There was no election: a manager that starts does not unseat a leader.")
     log_ends = {name: last_log_position(each.log) for name, each in before.items() if each.log}
     leader_log_end = log_ends.get(leader, (0, 0))  # the last entry's term and index
-    if newer := [name for name, end in log_ends.items() if end > leader_log_end]:
+    if newer := [name for name, end in log_ends.items() if end > leader_log_end]:  # Raft compares terms, then indexes
         return message("The log on {names} was newer, but the other managers formed a majority.", names=newer)
     return message("No manager had a newer log, so all of them could vote for the winner.")
 
@@ -361,6 +359,7 @@ def summarise_claims(
             (outcome,) = outcomes
         else:
             outcome = Outcome.UNKNOWN
+        # Report the outcome, and then any explanation that fits it.
         expected = claim.expected_outcome(claim_verdicts[0].engine)
         why = from_stored_text(EXPLANATIONS.get(claim.id, claim.because))
         text = from_stored_text(claim.text)

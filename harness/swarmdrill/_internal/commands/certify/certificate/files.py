@@ -1,7 +1,4 @@
-"""Write a certificate's files, and read the history: the earlier certificates in a reports directory.
-
-A pass has the verdict RESTORES. It is complete if the run skipped none of the drill file's disasters (`left_out`).
-"""
+"""Write a certificate's files, and read the history: the earlier certificates in a reports directory."""
 
 import hashlib
 import json
@@ -141,7 +138,10 @@ def _history_files(directory: Path) -> Sequence[Path]:
 def find_removed_disasters(
     certificates: Iterable[Certificate], *directories: Path
 ) -> Mapping[str, Sequence[DisasterName]]:
-    """Return, by drill name, the disasters removed from each drill since its last complete pass in `directories`."""
+    """Return, by drill name, the disasters removed from each drill since its last complete pass in `directories`.
+
+    A complete pass has the verdict RESTORES, and skipped none of the drill file's disasters (`left_out`).
+    """
     pending_by_name = {each.name: each for each in certificates}  # those whose last complete pass is not found yet
     removed = {}
     for earlier in _read_newest_first(directories):
@@ -167,7 +167,7 @@ def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
 def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:
     """Return each drill's newest passing certificate, or None, by name. `certificates` are sorted oldest first.
 
-    A pass counts only if it skipped no disaster or fault, and tested every disaster of the complete pass before it.
+    A pass counts only if it skipped no disaster or fault, and tested all disasters of the last pass that skipped none.
     So the first pass after a disaster was removed from the drill file does not count, but the second does.
     """
     newest_pass: dict[str, Certificate | None] = {each.name: None for each in certificates}
@@ -179,7 +179,7 @@ def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certif
         is_eligible = bool(disasters) and covers_required and not has_omissions
         if is_eligible and age(certificate) > timedelta(0):  # one dated in the future would satisfy any --max-age
             newest_pass[certificate.name] = certificate
-        if not certificate.left_out:  # a complete pass, which sets the requirement for later ones
+        if not certificate.left_out:  # it skipped no disaster, so it sets the requirement for later passes
             required_disasters[certificate.name] = disasters
     return newest_pass
 

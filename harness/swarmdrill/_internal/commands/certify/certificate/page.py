@@ -143,7 +143,7 @@ def _measurement_cells(costs: Costs) -> Iterator[str]:
 def _phase_svgs(result: DisasterResult, language: str) -> Iterator[str]:
     """Yield a bar chart of the recovery's phases for each trial."""
     phases_by_trial = {number: trial.phases for number, trial in enumerate(result.each_trial, 1)}
-    if not phases_by_trial:  # an older certificate has only the last trial's; `trials` is the number of trials
+    if not phases_by_trial:  # an older certificate has only the last trial's, whose number is `result.trials`
         phases_by_trial = {result.trials: result.phases}
     recovery_times = {number: each.rto for number, each in enumerate(result.measured, 1)}
     for number, phases in phases_by_trial.items():

@@ -80,7 +80,7 @@ def data_section(stacks: Mapping[str, ResolvedStack]) -> dict[str, list[str]]:
         f"{name}_{key}"
         for name, stack in stacks.items()
         for service in stack.services.values()
-        if placement.required_node_count(service)
+        if placement.required_node_count(service)  # 0 for a service with no replicas
         for key in referenced_keys(service, "volumes")
         if key in section(stack.file.data, "volumes") and is_backed_up(section(stack.file.data, "volumes", key))
     }

@@ -2,7 +2,6 @@
 
 The data stays on the nodes or in the private log, a file that only its owner can read. Files in a volume do not prove
 a restore, since a task may have created them. Only a file created while no task mounted the volume counts as restored.
-A task's lifetime is the period in which its container could create files. A store is a volume or a bind mount.
 """
 
 import json
@@ -31,8 +30,8 @@ _QUERY_FILE = "/run/swarmdrill-query"
 # The errors of PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
-# An awk program that reads a line per file: its birth time (0 if unknown) and its change time. `lifetimes` has the form
-# "START END START END ...". The program prints `found`, an index of `_CONTENT_BY_CODE`:
+# An awk program that reads a line per file: its birth time (0 if unknown) and its change time. `lifetimes` lists
+# when tasks could create files, as "START END START END ...". It prints `found`, an index of `_CONTENT_BY_CODE`:
 #   0: there are no files;
 #   1: every file was born within a lifetime, so the tasks may have created them all;
 #   2: a file was born outside all lifetimes, so it was restored. The first such file ends the search.
@@ -133,7 +132,7 @@ class DataReader:
             volume_mounts = [each for each in mounts if each.name == name]
             in_use = [(mount, task) for mount in volume_mounts for task in tasks if task.service == mount.service]
             volumes += [self._read_mounted_store(mount, task) for mount, task in in_use]
-            if not in_use:
+            if not in_use:  # no running task mounts it
                 searchable_machines = () if volume_mounts[0].service in placeholder_services else machines
                 volumes.append(self._find_unmounted_store(volume_mounts[0], searchable_machines))
         queries: list[RestoredQuery] = []
@@ -149,7 +148,7 @@ class DataReader:
             total += int(self._cluster.machine(machine).shell.quietly(command, timeout=READ_SECONDS) or 0)
         return total
 
-    def _read_mounted_store(self, mount: Mount, task: RunningContainer) -> RestoredVolume:
+    def _read_mounted_store(self, mount: Mount, task: RunningContainer) -> RestoredVolume:  # a store: volume or bind
         machine = self._cluster.machine(task.machine)
         containers = _inspect_all_containers(machine)
         path = _find_mount_source(containers, task.id, mount.target)

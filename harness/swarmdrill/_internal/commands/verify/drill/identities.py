@@ -42,7 +42,7 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
         for inspection in _inspect_states(part, unlock_keys):
             if newest is None or inspection.written > newest.written:  # `written` is the modification time
                 newest = inspection
-            if inspection.identity and part.machine != CLIENT:  # not an `Identity`: it is from the node's certificate
+            if inspection.identity and part.machine != CLIENT:  # the state's own node, according to its certificate
                 node_ids_by_machine.setdefault(part.machine, set()).add(inspection.identity.node_id)
     if newest is None or newest.state is None:
         return []

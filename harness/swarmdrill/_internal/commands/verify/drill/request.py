@@ -94,12 +94,12 @@ def load_checked_stacks(
     for entry in spec.all_stacks:
         with checks.collect_problems():
             checks.stacks[entry.name] = load_stack(drill, entry, environment)
-    checks.raise_if_problems()
+    checks.raise_if_problems()  # the remaining checks need all stacks
     checks.problems += find_unknown_step_nodes(drill, settings)
     checks.problems += servers.find_server_errors(drill, checks.stacks)
     checks.problems += DeclaredData(drill, checks.stacks).problems()
     with checks.collect_problems():
-        releases.find_release(settings.engine)
+        releases.find_release(settings.engine)  # only to reject an unknown version
         if spec.lab.packages:
             packages.require_apt()
     checks.raise_if_problems()

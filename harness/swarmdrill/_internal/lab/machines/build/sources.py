@@ -115,7 +115,7 @@ def open_debian_apt(release: EngineRelease, scratch: Path) -> Apt:
     mirror = host_mirrors[0] if host_mirrors else default_mirror()  # the list has at most one
     if apt := _open_suite(replace(release, mirror=mirror), scratch):
         return apt
-    problems = [
+    problems = [  # the mirror cannot supply the version; raised below unless the archive can
         message(
             "Debian {suite} at {mirror} cannot supply Docker {version}: choose another version, "
             "or pass its packages with --engine-from",

@@ -80,6 +80,7 @@ class Containers:
         """Return whether IPVS is available. An installed module is assumed to work until a lab has tried to load it."""
         if IPVS_PROC_FILE.exists():
             return True, message("kernel has IPVS")
+        # Privileges are cached when a lab is prepared, after it has tried to load the module.
         if kernel.is_installed(kernel.IP_VS) and not privilege_probe.cached_privileges(self.host):
             return True, message("the first lab will load the kernel module ip_vs")
         return False, message("the kernel has no IPVS ({ipvs} is missing)", ipvs=IPVS_PROC_FILE)
@@ -266,7 +267,7 @@ class Containers:
         names = self.host.docker("ps", "--all", "--format", "{{.Names}}", *filters).split()
         is_isolated = firewall.container_name(lab) in names
         if is_isolated:
-            names.remove(firewall.container_name(lab))
+            names.remove(firewall.container_name(lab))  # the firewall is stopped below, once the lab's network is gone
         # Other containers made from a node's image inherit its labels. Remove those only if `directory` is None.
         containers = [name for name in names if directory is None or name.startswith(_name_prefix(lab))]
         if containers:

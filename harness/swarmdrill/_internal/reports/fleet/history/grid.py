@@ -48,7 +48,7 @@ class GridColumn:
     @property
     def first(self) -> IndexedRun:
         """The shard that started first, which represents the column."""
-        return self.runs[-1]
+        return self.runs[-1]  # `runs` are newest first
 
     @property
     def missing_count(self) -> int:
@@ -153,7 +153,7 @@ class Grid:
 
 def _may_hide_failures(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
     """Whether `cell` may be no worse than `other` only because its incomplete run (`column`) skipped failing trials."""
-    is_worse = _WORST_FIRST.index(cell.outcome) < _WORST_FIRST.index(other.outcome)
+    is_worse = _WORST_FIRST.index(cell.outcome) < _WORST_FIRST.index(other.outcome)  # if so, its failures are showing
     return column.missing_count > 0 and cell.trial_count < other.trial_count and not is_worse
 
 
