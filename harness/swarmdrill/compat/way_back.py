@@ -91,6 +91,7 @@ class WayBack:
             listed = [node for node in nodes if node.hostname == machine.name]
             # A worker's reachability is empty, as is the swarm state of an engine that does not answer yet.
             is_ready = any(node.state == "ready" and node.reachability in ("reachable", "") for node in listed)
+            # "inactive", "locked" and "error" are final: such an engine does not join without an operator.
             return not is_ready and swarm_state(machine.engine).state in ("", "active", "pending")
 
         return any(self.cluster.on_each(is_joining, self.cluster.machines).values())
@@ -106,7 +107,7 @@ class WayBack:
         """Wait until every service runs, including those without a probe."""
         cluster = led_first(self.cluster)
         what = message("every service runs")
-        poll = partial(none_idle, cluster)
+        poll = partial(none_idle, cluster)  # an idle service is one that should run but does not
         return self.reach(message("services run"), lambda: self.cluster.wait(what, poll, seconds=SERVED_SECONDS))
 
     def _poll_probes(self, expected: Mapping[str, int]) -> Answer[None]:
@@ -139,12 +140,14 @@ class _LeaderPoll:
         if leader := next((view.leader for view in views if view.leader), None):
             return Done(leader)
         why = join_messages(view.describe() for view in views)
+        # There is no leader. Keep waiting while any manager is in a swarm, even a broken one ("error").
         states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
         # An engine that is running but reports no swarm state may still be starting.
         starting_pids = (dockerd_pids(each) for each in self.cluster.managers if not states[each.name].state)
         if any(state.state in ("active", "pending", "error") for state in states.values()) or any(starting_pids):
             self.inactive_since = None
             return NotYet(why)
+        # No manager is in a swarm or starting. Give up once that has lasted for SETTLED_SECONDS.
         if self.inactive_since is None:
             self.inactive_since = time.time()
         waited = time.time() - self.inactive_since

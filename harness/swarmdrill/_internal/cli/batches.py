@@ -108,7 +108,7 @@ def plan_shards(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.Bat
     record = batch.plan_batch(jobs, settings.shard or Shard(1, of=1), version, required_jobs)
     shard = record.shard
     count = shard.shard_count
-    partition = shard.partition
+    partition = shard.partition  # a digest of the whole assignment, which is equal in all shards
     heading = message("shard {number}/{of}; partition {partition}", number=shard.number, of=count, partition=partition)
     shard_lines = (f"  {number}/{count}: {', '.join(names)}" for number, names in enumerate(shard.planned, start=1))
     print(localized(heading), *shard_lines, *map(localized, record.unmet_requirements), sep="\n", flush=True)
@@ -155,8 +155,8 @@ def _find_result_file(reports_dir: Path, job: batch.JobRecord) -> Path | None:
 
 def _label_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
     """Label a job's stored runs, so that `swarmdrill history` shows a row per job and a column per batch."""
-    all_jobs = sorted(record.requests)  # the names of the jobs of all shards
-    # `history` joins the shards of one partition into one column. So present each job as a shard of its own.
+    all_jobs = sorted(record.requests)  # `requests` is keyed by job name, and covers all shards
+    # `history` joins runs into one column if they are shards of one partition. So label each job as one such shard.
     one_job_per_shard = tuple((name,) for name in all_jobs)
     shard = ShardRecord(number=all_jobs.index(job) + 1, partition=record.shard.partition, planned=one_job_per_shard)
     for file_name in record.ended[job].runs:

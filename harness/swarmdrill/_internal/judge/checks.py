@@ -36,7 +36,7 @@ def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
         return
     managers = {name: host for name, host in now.hosts.items() if host.manager}
     in_swarm = [host for host in managers.values() if not host.is_outside_swarm]  # not stopped, locked or inactive
-    final_after = None  # a majority may elect a leader at any time until the deadline
+    final_after = None  # never end the wait early: a majority may elect a leader at any time
     if len(in_swarm) <= len(managers) / 2:  # no majority is left
         final_after = _MINORITY_SECONDS if in_swarm else SETTLE_SECONDS
     details = [_describe_host(name, host) for name, host in managers.items()]
@@ -68,7 +68,7 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
         if host.running is False:  # `check_engines` reports it
             continue
         entries = [each for each in now.members if real_name_by_id.get(each.id, each.hostname) == name]
-        if host.node_id in real_name_by_id:
+        if host.node_id in real_name_by_id:  # a known Docker bug: this node has another machine's name
             listed, bug = entries[0].hostname, MISNAMED_NODE_BUG
             text = message("Docker lists {machine} under the name {other} ({bug})", machine=name, other=listed, bug=bug)
         else:
@@ -148,7 +148,7 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
     if now.probes is None:
         yield now.report_unread(message("Probes"), "probes")
         return
-    # A probe cannot recover if the leader or services are lost for good, or if it needs a lost machine's answer.
+    # A probe cannot recover after final failures (with `final_after`) of the swarm, or of a machine that it needs.
     swarm_failures = assess(baseline, now, (check_leader, check_services)).failures
     is_swarm_beyond_recovery = bool(swarm_failures) and all(each.final_after for each in swarm_failures)
     node_failures = assess(baseline, now, (check_engines, check_nodes)).failures
@@ -172,7 +172,7 @@ def check_discovery(_: Baseline, now: Observation) -> Findings:
     """Every eligible node resolves the tasks on all the others."""
     if now.discovery is None:
         yield now.report_unread(message("Service discovery"), "discovery")
-    elif now.discovery:
+    elif now.discovery:  # the text of the problem
         yield Reason(Cause.DISCOVERY_SPLIT, message("Service discovery fails: {why}", why=now.discovery))
 
 
@@ -228,7 +228,7 @@ def check_usable(_: Baseline, now: Observation) -> Findings:
     """The swarm accepts a new service and runs its task."""
     if now.scheduling is None:
         yield now.report_unread(message("Scheduling a new task"), "scheduling")
-    elif now.scheduling:
+    elif now.scheduling:  # the text of the problem
         yield Reason(Cause.SWARM_UNUSABLE, message("The swarm cannot run a new task: {why}", why=now.scheduling))
 
 
@@ -236,7 +236,7 @@ def check_raft(_: Baseline, now: Observation) -> Findings:
     """Every manager holds the leader's Raft log."""
     if now.raft is None:
         yield now.report_unread(message("Raft logs"), "raft")
-    elif now.raft:
+    elif now.raft:  # the text of the difference
         # A manager that knows no leader yet ("") may still catch up, so the difference is not final.
         leaders = {host.leader for host in now.hosts.values() if host.manager and not host.is_outside_swarm}
         text = message("The managers' Raft logs differ: {why}", why=now.raft)
@@ -249,7 +249,7 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
     if now.state is None or now.marks is None or old_state is None:
         yield now.report_unread(message("Swarm objects"), "state" if now.state is None else "marks")
         return
-    if baseline.same_ids and now.state.cluster_id != old_state.cluster_id:
+    if baseline.same_ids and now.state.cluster_id != old_state.cluster_id:  # a restore must keep the swarm's id
         text = message("The swarm id changed from {old} to {new}", new=now.state.cluster_id, old=old_state.cluster_id)
         yield Reason(Cause.NEW_EMPTY_SWARM, text, final_after=_OBJECT_SECONDS)
         return
@@ -300,7 +300,7 @@ def check_restored(baseline: Baseline, now: Observation) -> Findings:
     failures = assess(baseline, now, (check_leader, check_engines, check_nodes, check_objects)).failures
     final_causes = {each.cause for each in failures if each.final_after}  # of the failures that cannot heal
     for name, host in now.hosts.items():
-        # A failure that may still heal is put down to a nested copy only if that machine is outside the swarm.
+        # Blame a nested copy if any failure is final, or if there is a failure and this machine is outside the swarm.
         has_related_failure = bool(final_causes) or (bool(failures) and host.is_outside_swarm)
         if host.nested and has_related_failure:  # `nested`: the path of a backup copied into the live directory
             text = message("The backup is nested inside the state directory: {path}", path=host.nested)

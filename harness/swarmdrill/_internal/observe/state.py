@@ -73,7 +73,7 @@ def wait_for_same_state(
     try:
         _read_until(engine, is_same)
     except ConditionNotMet:
-        if not states_read:
+        if not states_read:  # no read succeeded; a state that merely differs is returned
             raise
     return states_read[-1]
 
@@ -123,7 +123,7 @@ def _read_networks(engine: Engine, why: Message) -> tuple[Any, ...]:
     networks = listing.inspect_objects(engine, "network", "--no-trunc", *SWARM_NETWORKS, why=why)
     engine.listed(NODES, why=why).or_raise()  # fails without a leader
     current_ids = engine.docker("network", "ls", "--quiet", "--no-trunc", *SWARM_NETWORKS, why=why).or_raise().split()
-    if {each["Id"] for each in networks} != set(current_ids):
+    if {each["Id"] for each in networks} != set(current_ids):  # a second listing, just after that leader check
         # The words "no such" make `_try_read` start over.
         raise EngineRefused(engine.name, "network ls", "no such list: it changed meanwhile")
     return networks

@@ -101,7 +101,7 @@ class StoredStep:
 
     phase: str
     machine: str
-    line: RedactedText
+    line: RedactedText  # the command line
     status: int | None
     seconds: float
     name: RedactedText = ""
@@ -146,7 +146,7 @@ class DrillOutcome:
     disaster: StoredDisaster
     verdict: DrillVerdict
     reasons: Sequence[StoredReason] = ()
-    measured: Costs = Costs()
+    measured: Costs = Costs()  # recovery time, lost writes and outages
     phases: Sequence[StoredPhase] = ()
     steps: Sequence[StoredStep] = ()
     docker: Sequence[RedactedText] = ()
@@ -158,9 +158,9 @@ class DrillOutcome:
     images: dict[str, str] | None = None
     timeline: StoredTimeline | None = None
     not_checked: Sequence[NotChecked] = ()
-    unknown_causes: Sequence[RedactedText] = ()
-    services: Sequence[BeforeAfter] = ()
-    nodes: Sequence[BeforeAfter] = ()
+    unknown_causes: Sequence[RedactedText] = ()  # why the verdict is unknown
+    services: Sequence[BeforeAfter] = ()  # each service before the disaster and after the restore
+    nodes: Sequence[BeforeAfter] = ()  # the same for each node
     recording: str = ""
     coverage: Sequence[CoverageRow] = ()
     # The objects and node labels that deploying the Compose files again would not bring back.

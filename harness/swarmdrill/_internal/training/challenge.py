@@ -49,7 +49,7 @@ class Script(_StrictModel):
     """`managers`, `workers`, `all`, `leader`, `followers`, or a machine such as `manager1`."""
     timeout: int = Field(default=120, gt=0)
     """In seconds."""
-    _place: str = FILE
+    _place: str = FILE  # `load_challenge` sets it to FILE:LINE
 
     @property
     def location(self) -> str:
@@ -137,7 +137,7 @@ def _find_inconsistencies(challenge: Challenge) -> Iterator[tuple[FieldPath, Mes
             text = message("unknown Docker version {name}; available: {names:,}", name=engine, names=known)
             yield ("lab", field), text
     is_empty_by_group = {"workers": lab.workers == 0, "followers": lab.managers == 1}
-    targets = [each for each in MACHINE_GROUPS if not is_empty_by_group.get(each)]
+    targets = [each for each in MACHINE_GROUPS if not is_empty_by_group.get(each)]  # the valid values of `on`
     targets += [f"manager{n + 1}" for n in range(lab.managers)] + [f"worker{n + 1}" for n in range(lab.workers)]
     for path, script in challenge.scripts():
         if script.on not in targets:

@@ -29,7 +29,7 @@ LATENT_DAMAGES = (
 
 @dataclass(frozen=True)
 class SelfTestResult:
-    attempt: Message
+    attempt: Message  # what was put to the checker, such as a partial repair
     checker_was_right: bool
     checker_output: Message
 
@@ -46,7 +46,7 @@ def run_self_test(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestR
             attempt = message("a partial repair is rejected: {deed}", deed=script.run.strip())
             yield _expect_status(cluster, state, attempt, RepairStatus.WRONG)
         challenge_setup.run_scripts(cluster, challenge.solve)  # the correct repair
-    challenge_setup.repair_stuck_networks(cluster)
+    challenge_setup.repair_stuck_networks(cluster)  # a Docker bug after restarts, which is not the solution's fault
     yield _expect_status(cluster, state, message("the solution repairs the swarm"), RepairStatus.SOLVED)
     yield from _test_wrong_solutions(cluster, state)
 
@@ -67,7 +67,7 @@ def _test_wrong_solutions(cluster: Cluster, state: ChallengeState) -> Iterator[S
     service = challenge_setup.WEB_SERVICE.name
     services.remove(manager, service)
     yield expect_rejected(message("healthy nodes, but a missing service"), f"service/{service}")
-    cluster.on_each(membership.leave, cluster.machines)
+    cluster.on_each(membership.leave, cluster.machines)  # last, because this destroys the swarm
     ensure_swarm_formed(cluster)
     yield expect_rejected(message("a new, empty swarm"), "another swarm")
 
@@ -80,7 +80,7 @@ def _expect_status(
     def poll_settled() -> Answer[ChallengeVerdict]:
         nonlocal state
         verdict = judge_challenge(cluster, state)
-        state = verdict.updated_state
+        state = verdict.updated_state  # the next poll continues from this one
         return NotYet(_describe_problems(verdict)) if verdict.status is RepairStatus.HEALING else Done(verdict)
 
     verdict = cluster.wait(message("the checker reaches a verdict"), poll_settled, seconds=SETTLE_TIMEOUT_SECONDS)

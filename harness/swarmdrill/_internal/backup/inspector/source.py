@@ -98,7 +98,7 @@ def scan(
     series = BackupSeries(str(backup))  # the backups found so far
     unidentified: list[UnidentifiedFile] = []
     has_reported_error = False
-    for each in _read_path(reader, backup):
+    for each in _read_path(reader, backup):  # hold unidentified files back until all backups are known
         if not isinstance(each, SkippedFile) and exclusions.matches_below(backup, _path_of(each)):
             yield _exclusion_note(_path_of(each))
         elif isinstance(each, UnidentifiedFile):
@@ -160,7 +160,7 @@ def _no_state_error(backup: Path | str) -> UsageProblem:
 def _path_of(result: _Result) -> Path:
     if not isinstance(result, StateFiles):
         return Path(result.path)
-    source, state_directory = result.location
+    source, state_directory = result.location  # the backup, and the path inside it
     return Path(str(source), state_directory)
 
 
@@ -268,7 +268,7 @@ class _Reader:
                 path, relative = here / name, str(relative_folder / name)
                 status = path.lstat()
                 is_link = stat.S_ISLNK(status.st_mode)
-                if collector.is_state_file(relative):
+                if collector.is_state_file(relative):  # a part of a state directory; `--exclude` does not apply to it
                     if stat.S_ISREG(status.st_mode):
                         collector.add_file(relative, status.st_mtime, lambda path=path: path.open("rb"))  # type: ignore[misc]
                     elif not stat.S_ISDIR(status.st_mode):
@@ -302,7 +302,7 @@ def _find_failed_run_folders(
     for relative_folder, relative_sibling in find_stateless_siblings(state_roots, relative_folders).items():
         folder, sibling = top / relative_folder, top / relative_sibling
         changed_at = folder.stat().st_ctime
-        if folder not in paths_with_backup and changed_at >= sibling.stat().st_mtime:
+        if folder not in paths_with_backup and changed_at >= sibling.stat().st_mtime:  # a backup run that failed
             yield UnreadableBackup(str(folder), _no_state_error(folder), changed_at, similar_backup=str(sibling))
 
 
@@ -398,7 +398,7 @@ def _read_archive(
         had_state_before_error = collector.has_state or any(map(_has_state, members.inner_results.values()))
         if had_state_before_error or (expect_archive and not is_opaque):
             return [UnreadableBackup(name, problem, modified_at)]
-        return [UnidentifiedFile(name, modified_at, problem)]
+        return [UnidentifiedFile(name, modified_at, problem)]  # `scan` decides whether it is a failed backup
     # In a copy of Docker's whole data root, ignore any state that lies inside a volume or image.
     data_roots = [root.parent for root in map(PurePosixPath, collector.roots) if root.name == "swarm"]
     storage_prefixes = tuple(f"{root / folder}/" for root in data_roots for folder in _DOCKER_STORAGE_FOLDERS)

@@ -131,7 +131,7 @@ class Replica:
         if self.term != term:
             self.term, self.voted_for = term, ""
         self.leader = ""
-        self.elapsed_ticks = 0
+        self.elapsed_ticks = 0  # since the last leader message or granted vote; on a leader, since its quorum check
         self.timeout_ticks = ELECTION_TICKS + self.rng.randrange(ELECTION_TICKS)
         self.votes: dict[str, bool] = {}
         self.progress = {peer: FollowerProgress(self.log.last_index + 1) for peer in self.peers}
@@ -150,7 +150,7 @@ class Replica:
         if self.elapsed_ticks >= ELECTION_TICKS:
             self.elapsed_ticks = 0
             self._check_quorum()
-        if self.is_leader:
+        if self.is_leader:  # still, after the quorum check
             for peer, progress in self.progress.items():
                 commit = min(progress.match_index, self.log.commit_index)
                 self.outbox.append(RaftMessage(RaftMessageKind.HEARTBEAT, self.name, peer, self.term, commit=commit))
@@ -224,7 +224,7 @@ class Replica:
         from_leader = message.kind in (RaftMessageKind.APPEND, RaftMessageKind.HEARTBEAT)
         if message.term > self.term:
             has_leader_lease = self.leader and self.elapsed_ticks < ELECTION_TICKS
-            if message.kind is RaftMessageKind.VOTE and has_leader_lease:
+            if message.kind is RaftMessageKind.VOTE and has_leader_lease:  # it heard from a leader recently
                 return
             self._become_follower(message.term, message.sender if from_leader else "")
         elif message.term < self.term:
@@ -266,7 +266,7 @@ class Replica:
 
     def _handle_append(self, message: RaftMessage) -> RaftMessage:
         """Append the leader's entries and return the response (handleAppendEntries)."""
-        if message.index < self.log.commit_index:
+        if message.index < self.log.commit_index:  # already committed here: tell the leader where to continue
             return self._make_response(message, RaftMessageKind.APPEND_ANSWER, self.log.commit_index)
         if self.log.try_append(message.index, message.log_term, message.entries, message.commit):
             last = message.index + len(message.entries)
@@ -285,7 +285,7 @@ class Replica:
                 self._send_append(peer)
         elif message.reject:
             self._handle_rejection(peer, message)
-        else:
+        else:  # the follower accepted an APPEND
             was_paused = progress.is_paused
             if not progress.try_advance(message.index):
                 return
@@ -293,15 +293,15 @@ class Replica:
                 progress.start_replicating()
             if self._commit():
                 self._broadcast()
-            elif was_paused:
+            elif was_paused:  # it missed broadcasts while paused, so send it the commit index
                 self._send_append(peer)
-            if self.log.entries_from(progress.next_index):
+            if self.log.entries_from(progress.next_index):  # some entries are still unsent
                 self._send_append(peer)
 
     def _handle_rejection(self, peer: str, message: RaftMessage) -> None:
         progress = self.progress[peer]
         hint = message.reject_hint
-        if message.log_term:
+        if message.log_term:  # the follower's term at `hint`: skip the leader's entries of later terms
             hint = self.log.find_conflict_by_term(hint, message.log_term)
         if progress.try_decrease(message.index, hint):
             if progress.is_replicating:

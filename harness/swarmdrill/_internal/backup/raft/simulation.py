@@ -8,8 +8,8 @@ from swarmdrill._internal.backup.raft.model import LogPosition, ReplicaFate, Sta
 from swarmdrill._internal.backup.raft.replicated_log import Entry, ReplicatedLog
 from swarmdrill._internal.backup.raft.simulated_cluster import DEFAULT_TIMING, SimulatedCluster, SimulationTiming
 
-BACKED_UP = "backed up"
-NEWEST = "newest"
+BACKED_UP = "backed up"  # the name of the swarm state on the restored managers
+NEWEST = "newest"  # the name of the swarm state on the others
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,7 @@ class RestoreCase:
     def newest_entries(self) -> tuple[Entry, ...]:
         """Return the entries of the newest log: the backup's in term 1, followed by those of each later leader."""
         entries = [Entry(1, f"before the backup: {number}") for number in range(self.entries_per_term)]
-        first_new_term = 2 + self.failed_elections
+        first_new_term = 2 + self.failed_elections  # the backup has term 1, and each failed election uses up a term
         for term in range(first_new_term, first_new_term + self.elections):
             entries += [Entry(term), *self._entries_written_in(term)]  # a new leader first appends an empty entry
         if not self.elections:  # the backup's leader kept writing
@@ -69,11 +69,11 @@ class RestoreCase:
 
     def log_positions(self) -> dict[str, LogPosition]:
         """Return each manager's log position: a backup's on the restored ones, and the newest on the others."""
-        term = 1 + self.elections + self.failed_elections
+        term = 1 + self.elections + self.failed_elections  # the newest term
         logs = {}
         for number in range(1, self.managers + 1):
             name = f"manager{number}"
-            if number <= self.restored:
+            if number <= self.restored:  # the last restored manager has the longest backup
                 index = self.entries_per_term - (self.restored - number) * self.backup_length_step
                 logs[name] = LogPosition(term=1, last_term=1, last_index=index, commit=index, state_name=BACKED_UP)
             else:
@@ -94,7 +94,7 @@ class SimulatedRun:
 
 
 def newest_win_rate(case: RestoreCase, trials: int, seed: int, timing: SimulationTiming) -> float:
-    """Return the fraction of restarts in which the newest state survives. Only `timing` sets the start times."""
+    """Return the fraction of restarts in which the newest state survives. The case's head start is ignored."""
     entries, logs = case.newest_entries(), case.log_positions()
 
     def surviving_state(trial: int) -> str:
@@ -117,7 +117,7 @@ def simulate_restart(
     """
     cluster = SimulatedCluster.from_logs(entries, logs, rng, timing)
     cluster.run(lambda: cluster.leader() != "")
-    seconds_to_leader = cluster.now
+    seconds_to_leader = cluster.now  # in simulated time
     cluster.settle()
     elections_started = sum(replica.elections_started for replica in cluster.replicas.values())
     outcome = _read_outcome(cluster, entries, logs)
@@ -134,8 +134,8 @@ def _read_outcome(cluster: SimulatedCluster, entries: Sequence[Entry], logs: Map
     fates += [ReplicaFate.PANIC] * len(cluster.panic_messages)
     if leader_log.commit_index < leader_log.last_index:  # the leader cannot commit its entries
         fates.append(ReplicaFate.STUCK)
-    # Each state contains the earlier ones, so the winner is the longest that is a prefix of the leader's log.
-    leader_entries = leader_log.entries_from()
+    # The surviving state is that of the longest starting log (in `logs`) that the leader's log begins with.
+    leader_entries = leader_log.entries_from()  # all of them
     prefixes = [log for log in logs.values() if leader_entries[: log.last_index] == tuple(entries[: log.last_index])]
     state_name = max(prefixes, key=lambda log: log.last_index).state_name
     return StartOutcome(state_name, max(fates, key=list(ReplicaFate).index))  # the enum is ordered from best to worst

@@ -36,7 +36,7 @@ class _Loader(yaml.SafeLoader):
             raise ValueError(_TOO_MANY_VALUES)
         event = self.peek_event()  # type: ignore[no-untyped-call]
         if not isinstance(event, yaml.AliasEvent):
-            self.anchors.pop(event.anchor, None)
+            self.anchors.pop(event.anchor, None)  # PyYAML would reject a second definition
             if event.tag in ("!override", "!reset"):
                 event.tag = None
         return super().compose_node(parent, index)
@@ -49,19 +49,19 @@ class _Loader(yaml.SafeLoader):
             end = self.pointer
             while self.buffer[end] in " \t":
                 end += 1
-            precedes_first_value = self.allow_simple_key and not self.flow_level  # on its line: a key could start here
-            if precedes_first_value and self.buffer[end] not in "#\n\0":
-                return  # the tab indents more than a comment, so leave it for PyYAML to reject
+            is_indentation = self.allow_simple_key and not self.flow_level  # PyYAML: a key could start here
+            if is_indentation and self.buffer[end] not in "#\n\0":
+                return  # the tab indents content, not a comment or an empty line, so leave it for PyYAML to reject
             self.forward(end - self.pointer)
             super().scan_to_next_token()
 
     def scan_plain_spaces(self, indent: int, start_mark: yaml.Mark) -> list[str] | None:
         """Accept tabs between the words of an unquoted value, and after the indentation of its further lines."""
         blanks = self._skip_blanks()
-        if self.peek() not in _LINE_BREAKS:
+        if self.peek() not in _LINE_BREAKS:  # the blanks are within a line
             return [blanks] if blanks else []
         folded_line_breaks: list[str] | None = super().scan_plain_spaces(indent, start_mark)
-        if folded_line_breaks and (self.flow_level or self.column >= indent):
+        if folded_line_breaks and (self.flow_level or self.column >= indent):  # the value continues on this line
             self._skip_blanks()
         return folded_line_breaks
 

@@ -88,11 +88,11 @@ def _run_drills(arguments: argparse.Namespace, settings: Settings) -> ExitStatus
     paths = arguments.drills or [DEFAULT_DRILL_FILE]
     if getattr(arguments, "check", False):
         return _check_without_running(paths, arguments)
-    # Remove the previous certificate first, so that a failed run cannot leave it behind.
+    # Remove the previous certificate and batch record first, so that a failed run cannot leave it behind.
     files.remove(settings.reports_dir)
     batch.remove_last_batch(settings.reports_dir)
     drills = {path: _load_drill(path, arguments) for path in paths}
-    if len(paths) > 1 or settings.shard or settings.profile:
+    if len(paths) > 1 or settings.shard or settings.profile:  # a batch: each file gets a child process
         _require_unique_names(drills)
         jobs = [_batch_job(path, drills[path], with_drill_options(drills[path], arguments), settings) for path in paths]
         return batches.run(jobs, settings)
@@ -130,7 +130,7 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
     words_after_command = batches.strip_options(arguments.command_line)[1:]  # without --shard and the like
     options = [word for word in words_after_command if word not in arguments.drills]  # without the drill files
     title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")  # shop/drill.yaml is "shop"
-    # The fingerprint identifies the request. It uses a custom engine's name, which changes with its files' content.
+    # All shards must get the same fingerprint, so it has a custom engine's name (a content digest), not its path.
     custom_engine = with_custom_engine(settings, arguments).engine if arguments.engine_from else arguments.engine_from
     fingerprint = batches.fingerprint_request(
         drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=custom_engine
@@ -138,7 +138,7 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
     disaster_count = 0 if has_only_faults(arguments) else len(disasters)
     fault_lab_weight = _DISASTERS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
     seconds = job_durations.estimate_certify_seconds((disaster_count + fault_lab_weight) * arguments.trials)
-    command = ("certify", path, *options, f"--batch-dir={job_settings.reports_dir}")
+    command = ("certify", path, *options, f"--batch-dir={job_settings.reports_dir}")  # of the child process
     return batch.BatchJob(title, words=command, seconds=seconds, request=fingerprint, drill=drill.drill.name)
 
 
@@ -206,8 +206,8 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     previous_digest = files.latest_certificate_digest(settings.reports_dir)  # chains each certificate to the last
     request = DrillRequest(drill, preflight.stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
     job = _CertifyJob(request)
-    status = _run_labs(job, settings, arguments)
-    # Reject the request only if every lab did: a single lab may just have been too slow for the stack.
+    status = _run_labs(job, settings, arguments)  # the pytest session's status, not the verdict
+    # A lab may find the drill invalid (`bad_request`). Believe it only if all do: one may just have been too slow.
     if job.results and all(each.bad_request for each in job.results):
         raise UsageProblem(quoted(job.results[0].bad_request))
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
@@ -245,7 +245,7 @@ def _run_labs(job: _CertifyJob, settings: Settings, arguments: argparse.Namespac
     lab_count = (len(disasters) + (1 if faults else 0)) * arguments.trials  # all faults share one lab
     xdist_workers = "0" if lab_count == 1 else arguments.side_by_side  # a single lab runs in this process
     cases_by_scenario = {FAULT_SCENARIO: faults, DISASTER_SCENARIO: disasters}
-    scenario, *more_scenarios = (path for path, cases in cases_by_scenario.items() if cases)
+    scenario, *more_scenarios = (path for path, cases in cases_by_scenario.items() if cases)  # modules with work to do
     return launcher.run_job(job, scenario, settings, arguments, workers=xdist_workers, more_scenarios=more_scenarios)
 
 

@@ -50,7 +50,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
             state=locations.state_directory(),
         )
         print_to_stderr(note)
-    elif not arguments.labs:
+    elif not arguments.labs:  # no lab is left
         has_failed = not _remove_images_and_state(host)
     return ExitStatus.FAILED if has_failed else ExitStatus.GOOD
 
@@ -67,7 +67,7 @@ def _remove_images_and_state(host: Host) -> bool:
                 engine=used_host.engine,
             )
             print_to_stderr(note)
-    hosts.forget_hosts()
+    hosts.forget_hosts()  # delete the list of used hosts
     if host_engine.started_by_us():
         _stop_engine()
     if libvirt.started_by_us():
@@ -117,7 +117,7 @@ def _remove_labs(host: Host, settings: Settings, *, include_kept_by_others: bool
 
 
 def _is_own_lab(lab: Lab, settings: Settings) -> bool:
-    """Whether the lab is this project's. If the user chose the state directory, every lab in it counts."""
+    """Whether the lab is this project's. If the user set `state_dir` (it is `named`), every lab in it is."""
     return lab.directory.parent == labs_dir() and ("state_dir" in settings.named or lab.other_project() is None)
 
 

@@ -67,7 +67,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         raise UsageProblem(
             message("--from {step}: that run has {steps} steps", step=arguments.first, steps=recorded_run.step_count)
         )
-    if recorded_run and files:
+    if recorded_run and files:  # export only; present nothing
         _write_outputs(recorded_run, files)
         return ExitStatus.GOOD
     if arguments.serve is not None and not arguments.served:  # `served`: `--serve` started this process for a browser
@@ -119,7 +119,7 @@ def _write_outputs(recorded_run: RecordedRun, files: dict[str, Path]) -> None:
     pages_by_language = {each: list(build_pages(recorded_run.events, all_claims(), each)) for each in LANGUAGES}
     if file := files.get("record"):
         texts[file] = asciicast.render_asciicast(localized(recorded_run.title), pages_by_language[language])
-        for caption_language, caption_pages in pages_by_language.items():
+        for caption_language, caption_pages in pages_by_language.items():  # each is timed to the recording's pages
             captions_file = file.with_suffix(f".{caption_language}.vtt")
             texts[captions_file] = asciicast.render_captions(caption_pages, pages_by_language[language])
     if file := files.get("timeline"):
@@ -172,4 +172,4 @@ def _present_live(arguments: argparse.Namespace, settings: Settings) -> ExitStat
         print(output.strip(), file=sys.stderr)
     if cursor.pages:
         print_message(message("To replay it without a lab: swarmdrill demo --replay {reports}", reports=drill.reports))
-    return display_status or drill_status
+    return display_status or drill_status  # GOOD is 0, so a failure of the display comes first

@@ -68,14 +68,14 @@ class TraineeShell:
                 self.language = resolve_language(language)
             case ["brief"]:
                 print(briefing.current_brief(default_lab(), self.language), flush=True)
-            case words:
+            case words:  # anything else runs on the host, if the allowlist permits it
                 custom_challenges = roster.load_roster().challenges
                 for command in allowlist.host_commands_for(line, default_lab(), custom_challenges):
                     status = programs.run_interactively([*self._language_prefix(), *command])
                     if status != 0:
                         return status
                 if custom_challenges and words in (["challenge"], ["challenge", "list"]):
-                    print(*custom_challenges, sep="\n")
+                    print(*custom_challenges, sep="\n")  # add the class's own challenges to the list
         return ExitStatus.GOOD
 
     def _language_prefix(self) -> tuple[str, ...]:
@@ -100,7 +100,7 @@ class TraineeShell:
             )
             return translated(warning, self.language)
         if notice.kind == "ready":
-            with suppress(UsageProblem):
+            with suppress(UsageProblem):  # the lab has no challenge: fall through to the last message
                 brief = briefing.current_brief(default_lab(), self.language)
                 heading = message("Your lab is ready, and your clock is running. Begin with `ssh manager1`.")
                 return f"{translated(heading, self.language)}\n\n{brief}"
@@ -112,7 +112,7 @@ class TraineeShell:
         seat = locations.current_trainee()
         self._print_line(message("You are {seat}. The trainer sees your challenges, hints and times.", seat=seat))
         self.run_line("help")
-        with suppress(UsageProblem):
+        with suppress(UsageProblem):  # no challenge has been started yet
             print(f"\n{briefing.current_brief(default_lab(), self.language)}\n")
         while True:
             try:

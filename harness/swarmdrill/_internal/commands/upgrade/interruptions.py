@@ -39,7 +39,7 @@ class _InterruptionCase:
 
     name: Message
     inject: Callable[[], Message]
-    advice: Message
+    advice: Message  # the repair in words, for the report
     repair: Callable[[], None]
     replaces_node: bool = False
 
@@ -72,7 +72,7 @@ class Interrupter:
         """Run each case from a healthy swarm on the old engine. Stop at the first failed repair."""
         old_engine = self.installer.engine_by_node[self.machine.name]
         for case in self._cases():
-            if self.installer.engine_by_node[self.machine.name] != old_engine:
+            if self.installer.engine_by_node[self.machine.name] != old_engine:  # the last case upgraded it
                 self._switch_engine(old_engine)
             result = self._run_case(case)
             yield result
@@ -101,7 +101,7 @@ class Interrupter:
         """Inject the fault, apply the repair and compare the swarm with its earlier state. Raises LabBroken."""
         context = self.installer.context
         began = time.time()
-        interrupted_state = message("state unknown")
+        interrupted_state = message("state unknown")  # reported if the case fails before the fault is described
         with trace.phase("interrupted on {machine}: {case}", machine=self.machine, case=case.name):
             try:
                 objects_before = read_objects(context)
@@ -130,7 +130,7 @@ class Interrupter:
         self.installer.change_and_recover(self.overload_guard.deployment, [self.machine], engine)
 
     def _break_configuration(self) -> Message:
-        if self._why_apt_cannot_upgrade:
+        if self._why_apt_cannot_upgrade:  # either way, upgrade first; then restart with an invalid daemon.json
             self._switch_engine(self.target_engine)
         else:
             self.installer.install(self.machine, self.target_engine)
@@ -143,7 +143,7 @@ class Interrupter:
         return message("Docker starts anyway")
 
     def _fix_configuration(self) -> None:
-        self.installer.write_daemon_json([self.machine])
+        self.installer.write_daemon_json([self.machine])  # without a text, it writes the original
         self.installer.restart([self.machine])
 
     def _unpack_only(self) -> Message:
@@ -173,7 +173,7 @@ class Interrupter:
         self.installer.restart([self.machine])
 
     def _lose_node(self) -> Message:
-        self._switch_engine(self.target_engine)
+        self._switch_engine(self.target_engine)  # the same machine later serves as the upgraded replacement
         nodes = read_objects(self.installer.context).objects_with_prefix("node/")
         (node,) = (each for each in nodes if each.name == self.machine.name)
         self._labels = node.fields["Spec"].get("Labels", {})

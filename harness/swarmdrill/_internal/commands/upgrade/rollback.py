@@ -57,7 +57,7 @@ class RollbackTester:
     overload_guard: OverloadGuard  # raises LabBroken for failures that the lab explains
     original_engine: str
     results: list[RollbackResult]
-    _old_engine_read_state: bool | None = None  # did the last downgrade keep every swarm object? None if unknown
+    _old_engine_read_state: bool | None = None  # whether the old engine could load the state intact; None if unknown
 
     @property
     def _deployment(self) -> Deployment:
@@ -86,7 +86,7 @@ class RollbackTester:
                 return rollback_failures(failures)
             with suppress(ConditionNotMet):  # the downgrade itself may fail: the restore replaces the state
                 downgrade_problem = self._downgrade()
-                if not downgrade_problem:
+                if not downgrade_problem:  # let the services start again before the restore
                     wait_for_workload(self._deployment)
             return self._test_restore(restore_point)
 
@@ -129,12 +129,12 @@ class RollbackTester:
         context = self._deployment.context
         monitor = context.monitor
         backup = context.journal.backups[-1]
-        earlier_run_count = len(context.step_runner.runs)
+        earlier_run_count = len(context.step_runner.runs)  # the step runs after these are the restore's
         # An upgrade leaves the user's objects unchanged, so they cannot prove that a restore happened. The monitor's
         # writes (configs that it keeps creating) can: a restore must undo those that were made after the backup.
         must_be_undone = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
-        if current_leader(context.cluster):  # without a leader, the old roles will do: a restore stops all managers
-            context.refresh_roles()
+        if current_leader(context.cluster):  # else keep the last known roles: a restore stops all managers anyway
+            context.refresh_roles()  # note which manager leads now, for steps that name the leader or a follower
             # Remove the stacks if the restore is to redeploy them, or a restore that does nothing would pass.
             if not context.requires_same_ids:  # the procedure recreates objects instead of restoring the Raft state
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
@@ -144,7 +144,7 @@ class RollbackTester:
         may_be_undone = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(may_be_undone - restored.surviving_writes)
         leftovers = must_be_undone & restored.surviving_writes
-        if context.requires_same_ids and leftovers:
+        if context.requires_same_ids and leftovers:  # only a restore of the Raft state undoes writes
             text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(leftovers))
             return [*rollback_failures(restored.findings), difference_finding(text)]
         require_restore_at_fault(context.cluster, restored.findings, context.step_runner.runs[earlier_run_count:])

@@ -48,8 +48,8 @@ def create(
 ) -> None:
     """Create a service, by default with one nginx task. Raises EngineRefused.
 
-    `is_global` makes it global. `port` publishes its port 80 on the ingress mesh. `volume` is mounted at /data. If
-    `restarted`, a task that ends is replaced after `restart_delay` seconds; with `only_on_failure`, not after exit 0.
+    `port` is the ingress port for the containers' port 80. `volume` is mounted at /data. A task that ends is replaced
+    after `restart_delay` seconds, unless `restarted` is false, or `only_on_failure` is true and it exited with 0.
     `oom_score` sets --oom-score-adj (Docker 27.0 and later).
 
     It uses the machine's docker client, because python-on-whales 0.81.0 cannot name a service.

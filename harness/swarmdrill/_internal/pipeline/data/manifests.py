@@ -91,7 +91,7 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     for backed_up, current, previous_backup, after_damage, *later_entries in rows:
         if backed_up is None:  # the file is new since the backup
             if current and current.modified_at >= tasks_created_at:
-                added_by_family[current.family] += 1
+                added_by_family[current.family] += 1  # written by the application, perhaps by rotation
             continue
         # If a later scan lacks the file, the application deleted it during the backup, which need not contain it.
         if None in later_entries and backed_up.kind != "marker":
@@ -108,7 +108,7 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     # A family's absent files were rotated, not lost, if it has at least as many new files. Move them to another group.
     rotated_count = sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count)
     if rotated_count:
-        lost_group = FileGroup("file", "absent")
+        lost_group = FileGroup("file", "absent")  # so far, it includes the rotated files
         rotated_group = replace(lost_group, replaced=True)
         counts[lost_group] -= rotated_count
         counts[rotated_group] = rotated_count
@@ -157,14 +157,14 @@ def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None
     only_ever_grew = sizes_oldest_first == sorted(sizes_oldest_first)
     has_shrunk = only_ever_grew and 0 < current.size < backed_up.size - _SHRINK_TOLERANCE_BYTES
     is_as_in_previous_backup = previous_backup is not None and current.checksum == previous_backup.checksum
-    # The checks tolerate "earlier" in a busy file, so that answer would hide that the file has shrunk.
+    # A busy file that has shrunk must be "shrunk": the checks tolerate "earlier" in busy files, and would miss it.
     if is_as_in_previous_backup and not (has_shrunk and _is_busy(versions)):
-        return "earlier"
+        return "earlier"  # the content of the previous backup, not of the last one
     if has_shrunk:
-        return "shrunk"
+        return "shrunk"  # it only ever grew, but is now clearly smaller than in the backup
     if current.size < min(each.size for each in versions):  # empty, only slightly smaller, or known to shrink at times
         return "shorter" if current.size else "emptied"
-    return "other"
+    return "other"  # different content, and no smaller than its smallest version
 
 
 def _join_by_file(manifests: Sequence[Path | None]) -> Iterator[list[_Entry | None]]:

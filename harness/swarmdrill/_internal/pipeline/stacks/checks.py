@@ -121,8 +121,8 @@ def find_scheduling_errors(stack: ResolvedStack, lab: LabTraits) -> Iterator[Mes
                 constraints=section(service, "deploy", "placement").get("constraints") or (),
             )
             yield stack.with_location(("services", name, "deploy", "placement"), text)
-        if lab.image_sources.use_stand_ins or placement.never_runs(service, lab.nodes):  # no plugin is used
-            continue
+        if lab.image_sources.use_stand_ins or placement.never_runs(service, lab.nodes):
+            continue  # a stand-in, or a service without tasks, needs no plugin or remote storage
         driver = section(service, "logging").get("driver")
         if driver and driver not in (*_LOCAL_LOG_DRIVERS, *_REMOTE_LOG_DRIVERS):
             yield stack.with_location(("services", name, "logging"), _missing_plugin_error(driver))
@@ -232,7 +232,7 @@ def _missing_externals(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) 
             continue
         if need.kind == "files":  # a file on this host, which no setup step can create
             yield need, binds.path_to_entry(need.name, project)
-        elif not drill.drill.has_setup_steps:  # the drill's own steps might create any other need
+        elif not drill.drill.has_setup_steps:  # with setup steps, assume that they create it
             entry = binds.bind_entry(need.name, need.mount_target, project) if need.kind == "binds" else need.name
             yield need, entry
 

@@ -50,8 +50,8 @@ def will_run_scenarios(config: pytest.Config) -> bool:
         _validate_claims_and_ids(with_scenarios)
     all_have_scenarios = len(with_scenarios) == len(files)
     if all_have_scenarios and not _deselects_tests(config) and _has_requested_scenarios(files, config):
-        return True
-    scenarios = precollect_once(config)
+        return True  # every file has a scenario, and nothing deselects it
+    scenarios = precollect_once(config)  # the scan cannot tell what is selected, so collect in a subprocess
     return scenarios is None or bool(scenarios)  # if the collection failed, assume that there are some
 
 
@@ -82,16 +82,16 @@ def collect_in_subprocess(arguments: Sequence[str], directory: Path) -> "list[Co
         process = programs.run(
             command, cwd=directory, more={COLLECTION_FILE_VARIABLE: str(output)}, timeout=COLLECT_SECONDS
         )
-        if process.exit_status is None:
+        if process.exit_status is None:  # it timed out
             return None
         _, _, error = process.stderr.partition("ERROR: ")
-        if error.strip().startswith(_ERROR_PREFIXES):
+        if error.strip().startswith(_ERROR_PREFIXES):  # an error about the selection of scenarios
             raise pytest.UsageError(error.strip())
         return list(collected.read(output).scenarios.values()) if output.exists() else None
 
 
 def _validate_claims_and_ids(files: Iterable[Path]) -> None:
-    """Reject a bad claims file or a built-in scenario's id in the controller. A worker would just die of the error."""
+    """Reject an invalid claims file, or a user's scenario with a built-in id. A worker would just die of the error."""
     if locations.user_claims_file() is not None:
         from swarmdrill._internal.reports.results.claims import all_claims  # noqa: PLC0415  (it loads pydantic)
 

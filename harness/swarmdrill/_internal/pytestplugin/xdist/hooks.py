@@ -41,7 +41,7 @@ def pytest_cmdline_main(config: pytest.Config) -> Generator[None, Any, Any]:
     has_dist = getattr(option, "dist", "no") != "no" or getattr(option, "distload", False)
     config.stash[_USER_CHOSE_DIST] = has_dist or getattr(option, "maxschedchunk", None) is not None
     if remote_workers_of(config) and option.dist == "no":
-        option.dist = "load"
+        option.dist = "load"  # with "no", xdist would not use the remote workers
     return (yield)
 
 
@@ -86,7 +86,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     if path:
         from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
-        last_junit.preserve(config)  # the controller or parent process writes the JUnit file
+        last_junit.preserve(config)  # write no JUnit file here: the controller or parent process does
         settings = settings_of(config)
         items = filter(needs_cluster, session.items)
         scenarios = {item.nodeid: collected.describe_item(item, settings) for item in items}
@@ -98,7 +98,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 def pytest_xdist_node_collection_finished(node: Any, ids: Sequence[str]) -> None:
     """In the controller, handle an empty selection and print how the run is split into shards (CI jobs)."""
     if not ids:
-        last_junit.preserve_if_drill_requested(node.config)
+        last_junit.preserve_if_drill_requested(node.config)  # keep the last JUnit file instead of an empty one
     if node.gateway.id == "gw0" and (shard := shard_of(node.config)):  # print it only for the first worker
         node.config.get_terminal_writer().line(localized(sharding.describe_partition(shard)))
 
@@ -138,7 +138,7 @@ def prepare_engines(config: pytest.Config) -> None:
 
 
 def collected_name(config: pytest.Config, nodeid: str) -> str | None:
-    """Return the stored name of a scenario that only workers collected; None if none of them reported it."""
+    """Return a scenario's name in stored results, such as `restore-one[leader]`; None if no worker collected it."""
     scenario = _read_collection(config).scenarios.get(nodeid)
     return scenario.name if scenario else None
 
@@ -149,7 +149,7 @@ def shard_of(config: pytest.Config) -> "ShardRecord | None":
 
 
 def selected_labels(config: pytest.Config) -> tuple[str, ...]:
-    """Return the labels of the selected scenarios. A controller gets them from its workers."""
+    """Return the selected scenarios' labels, such as `full-flow, trial 3`. A controller gets them from its workers."""
     from swarmdrill._internal.reports.results.names import trial_label  # noqa: PLC0415
 
     if _SELECTED_ITEMS in config.stash:
@@ -172,7 +172,7 @@ def estimate_scenarios(config: pytest.Config) -> "dict[str, ScenarioEstimate]":
     local_seconds = scenario_durations.longest_seconds([settings.stored_runs], settings.provider)
     estimates = {}
     for nodeid, scenario in _read_collection(config).scenarios.items():
-        is_skipped = not scenario.seconds
+        is_skipped = not scenario.seconds  # the marker's estimate, or 0 for a skipped scenario
         longest_run = max(shipped_seconds.get(scenario.name, 0.0), local_seconds.get(scenario.name, 0.0))
         estimates[nodeid] = ScenarioEstimate(scenario.shape, 0.0 if is_skipped else (longest_run or scenario.seconds))
     return estimates

@@ -40,9 +40,9 @@ _STEP_STATUS = {
 class _OpenStep:
     result: Any  # Allure's `TestStepResult`
     root_id: int  # the id of the outermost step that contains it
-    pending: PendingStep  # its entry in the `PollingFilter`, which omits optional steps from a passing test
+    pending: PendingStep  # holds `result` until the test ends; if that passes, an `is_optional` step may be omitted
     is_phase: bool  # a main part of a scenario (`trace.phase`)
-    has_waited: bool = False
+    has_waited: bool = False  # the step is a wait that needed more than one attempt
     commands: list[PendingStep] = field(default_factory=list)
     last_command_by_machine: dict[str, "_RepeatedCommand"] = field(default_factory=dict)
 
@@ -96,7 +96,7 @@ class AllureReport:
     def _on_step_started(self, event: events.StepStarted) -> None:
         result = self._add_step(event.step, _step_name(event.title), event.at)
         if result is not None:
-            enclosing = self._open_steps.get(event.step)
+            enclosing = self._open_steps.get(event.step)  # `event.step` is the parent's id, `event.id` this step's
             pending = self._polling_filter.defer(PendingStep(result, is_optional=False))
             root_id = enclosing.root_id if enclosing else event.id
             self._open_steps[event.id] = _OpenStep(result, root_id, pending, is_phase=event.phase)
@@ -118,7 +118,7 @@ class AllureReport:
             # The step succeeded, so its commands pass too: "no leader yet" is not a failure while waiting for one.
             for command in open_step.commands:
                 command.result.status = AllureStatus.PASSED
-            # An optional step is omitted only if all its children are omitted as polling. Phases and waits always stay.
+            # A step with children may be omitted, but only if all of them are. Phases and retried waits always stay.
             must_stay = open_step.is_phase or open_step.has_waited
             open_step.pending.is_optional = not must_stay and bool(open_step.result.steps)
         if event.error:
@@ -132,7 +132,7 @@ class AllureReport:
         enclosing = self._open_steps.get(event.step)
         signature = (event.command, event.exit_status, event.stdout, event.stderr)
         previous = enclosing.last_command_by_machine.get(event.machine) if enclosing else None
-        if previous is not None and previous.signature == signature:
+        if previous is not None and previous.signature == signature:  # a repeat: update the existing Allure step
             previous.repeat_count += 1
             previous.pending.is_optional = previous.pending.is_optional and event.polling
             previous.pending.result.name = _command_name(event, previous.repeat_count)
@@ -279,7 +279,7 @@ def _command_status(exit_status: int | None) -> str:
 
 def _step_name(title: Message) -> Message:
     """Move a procedure's step number to the end, because Allure puts its own number before each step."""
-    if title.key != "{number:>2} {who}: {what}":
+    if title.key != "{number:>2} {who}: {what}":  # the message template of a procedure's step
         return title
     args = title.args
     return message("{who}: {what} (procedure step {number})", who=args["who"], what=args["what"], number=args["number"])

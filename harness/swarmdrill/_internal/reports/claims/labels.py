@@ -42,7 +42,7 @@ class FindingSign:
 
 
 # A reproduced issue is not a success, so it gets its own words and no tick.
-_SIGNS = {
+_SIGNS = {  # by kind: "claim", or "trouble" for a known issue
     "claim": {
         CellFinding.HELD: FindingSign("✓", message("held")),
         CellFinding.REFUTED: FindingSign("✗", message("refuted")),
@@ -72,7 +72,7 @@ def format_counts(kind: str, counts: TrialCounts) -> str:
 
     For a refuted claim, the first number counts the refutations. A known issue always counts its reproductions.
     """
-    if counts.is_unanimous or not counts.evidence_count:
+    if counts.is_unanimous or not counts.evidence_count:  # `evidence_count`: the trials with a verdict
         number = counts.refuted if kind == "claim" and counts.refuted else counts.held
         return message("{held} of {seen}", held=number, seen=counts.evidence_count)
     if kind == "claim":
@@ -163,7 +163,7 @@ def describe_uncompared(matrix: Matrix) -> str:
 
 
 def short_reason(cell: Cell) -> str:
-    """Return why a cell was not checked, in short: the text before the reason's first colon, or "" without one."""
+    """Return why a cell was not checked, in short: the text before the reason's first colon; "" if it has no colon."""
     return cell.reason.partition(":")[0] if ":" in cell.reason else ""
 
 

@@ -18,7 +18,7 @@ from swarmdrill._internal.training.board.node_status import NodePoller, NodeStat
 BAR_WIDTH = 24  # in terminal columns, for the bar that shows the length of the newest Raft log
 # Bar styles for the newest state and for any other. The row's text gives the same information.
 _NEWEST_STYLE, _OTHER_STYLE = "#005f00 on #005f00", "#d75f00 on #d75f00"
-_BORDER_CLASSES: Mapping[SwarmRole, str] = {
+_BORDER_CLASSES: Mapping[SwarmRole, str] = {  # CSS classes; any other role gets the error border
     SwarmRole.LEADS: "leads",
     SwarmRole.FOLLOWS: "follows",
     SwarmRole.WORKS: "follows",
@@ -82,7 +82,7 @@ class BoardScreen(App[str]):
         yield Footer()
 
     def on_mount(self) -> None:
-        self.screen.set_class(self._language == "ja", "ja")
+        self.screen.set_class(self._language == "ja", "ja")  # the CSS class that selects ASCII borders
         self.bind("p", "pause", description=self._translate(message("pause")))
         self.bind("s", "step", description=self._translate(message("refresh")))
         self.bind("e", "explain", description=self._translate(message("explain")))

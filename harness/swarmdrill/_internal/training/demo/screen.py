@@ -47,10 +47,10 @@ class DemoScreen(App[None]):
         self._first_step = first_step
         self._seconds_per_page = PAGE_SECONDS if seconds_per_page is None else seconds_per_page
         self._is_playing = seconds_per_page is not None
-        self._shows_explanation = self._wants_shell = False  # the latter is true just after the key `s`
+        self._shows_explanation = self._wants_shell = False  # set by the keys `e` and `s`
         self._pending_move: Future[bool] | None = None
         self._page_shown_at = monotonic()
-        self._shell_notice = NO_MESSAGE
+        self._shell_notice = NO_MESSAGE  # the message returned by the last attempt to open a shell
         self._drawn_machines: MachineStates | None = None
 
     @property
@@ -83,7 +83,7 @@ class DemoScreen(App[None]):
             self._open_shell_on_machine(key)
         elif not self.is_waiting:
             self._navigate(key)
-        self._shows_explanation = key == "e" and not self._shows_explanation
+        self._shows_explanation = key == "e" and not self._shows_explanation  # `e` toggles it, and other keys close it
         self._draw()
 
     def _navigate(self, key: str) -> None:
@@ -118,7 +118,7 @@ class DemoScreen(App[None]):
             self._is_playing = self._is_playing and has_page
             self._pending_move = None
             self._page_shown_at = monotonic()
-            if not self.cursor.pages:
+            if not self.cursor.pages:  # the demo ended without producing a page
                 self.exit()
             self._draw()
         elif self._is_playing and not self._pending_move and not self._shows_explanation:
@@ -134,7 +134,7 @@ class DemoScreen(App[None]):
         """Return the machine states to show: current ones on a live demo's latest page, recorded ones elsewhere."""
         if self._lab and self.cursor.position + 1 == len(self.cursor.pages):
             return self._lab.read_machines()
-        return self.cursor.page.machines if self.cursor.position >= 0 else {}
+        return self.cursor.page.machines if self.cursor.position >= 0 else {}  # negative before the first page
 
     def _draw(self) -> None:
         cursor = self.cursor

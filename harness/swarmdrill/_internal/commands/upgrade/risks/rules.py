@@ -129,7 +129,7 @@ def _parse_text(table: Mapping[str, object], key: str) -> str:
 
 def _parse_condition(field: str, value: object, kind: str) -> Condition:
     if isinstance(value, bool):
-        return [{}] if value else []
+        return [{}] if value else []  # always or never
     alternatives = _as_list(value)
     if not all(isinstance(each, dict) for each in alternatives):
         raise _wrong_value_error(field, message("a mapping"))
@@ -143,7 +143,7 @@ def _parse_condition(field: str, value: object, kind: str) -> Condition:
 def _require_known_key(name: str, kind: str) -> None:
     if is_field_path(kind, name):  # a dotted path into the Engine API's object
         require_known_field(kind, name)
-    elif not name.startswith(CONFIG_PREFIX):
+    elif not name.startswith(CONFIG_PREFIX):  # any key is allowed after that prefix
         path_hints = (f"{CONFIG_PREFIX}KEY", *(f"{root}.FIELD" for root in FIELD_ROOTS.get(kind, ())))
         _require_known([name], (*ATTRIBUTES[kind], *subjects.COMMON_ATTRIBUTES, *path_hints))
 
@@ -164,8 +164,8 @@ def _parse_patterns(field: str, value: object) -> list[str]:
     if value == [] or not all(isinstance(each, str | int) for each in _as_list(value)):
         raise _wrong_value_error(field, message("a string"))
     patterns = [as_text(each) for each in _as_list(value)]
-    # Reject a pattern that starts like a version range but is not one. Exclusions (`!GLOB`) are exempt, except for
-    # `image`: its patterns have several parts and cannot be negated, so a rule must use `unless`.
+    # A pattern that starts with an operator must be a valid version range or an exclusion (`!GLOB`). `image` allows no
+    # exclusions: its patterns have several parts and cannot be negated, so a rule must use `unless`.
     candidates = patterns if field == "image" else [each for each in patterns if not is_exclusion(each)]
     if ranges := [each for each in candidates if each.lstrip().startswith(("<", "=", ">", "!", "~", "^"))]:
         _parse_ranges(field, ranges)  # raises if one is invalid

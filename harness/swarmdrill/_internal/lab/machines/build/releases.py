@@ -95,7 +95,7 @@ def engines_directory() -> Path:
 def known_releases() -> dict[str, EngineRelease]:
     """Return by name the catalogues' releases, the custom engines, and Docker's builds used on this computer."""
     custom = {}
-    for file in sorted(engines_directory().glob(f"*+*/{USER_CATALOGUE}")):
+    for file in sorted(engines_directory().glob(f"*+*/{USER_CATALOGUE}")):  # VERSION+DIGEST/engines.toml
         custom.update(_read_catalogue(file))
     releases = {**builtin_releases(), **user_releases(), **custom}
     used_versions = sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS_DIRECTORY}/*"))
@@ -117,7 +117,7 @@ def resolve_version(name: str) -> str:
     catalogue = {**builtin_releases(), **user_releases()}
     # Extract 28.5.2 from `v28.5.2`, `28.5.2+docker`, or Debian package versions (`5:28.5.2-1`, `28.5.2+dfsg1`).
     match = re.fullmatch(r"(?:v|\d+:)?(\d+(?:\.\d+){0,2})(?:\+docker|(?:\+dfsg|[-~]\d)\S*)?", name)
-    if name in catalogue or not match:
+    if name in catalogue or not match:  # already a release name, or not a version at all
         return name
     version = match[1]
     wants_docker_build = name.endswith(DOCKER_BUILD_SUFFIX)
