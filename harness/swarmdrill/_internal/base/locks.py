@@ -171,7 +171,7 @@ def _open_lock_file(path: Path, resource: Message) -> IO[str]:
 
 def _try_lock(file: IO[str], purpose: LockPurpose) -> bool:
     try:
-        fcntl.fcntl(file, fcntl.F_OFD_SETLK, _pack_flock(fcntl.F_WRLCK, purpose))
+        fcntl.fcntl(file, fcntl.F_OFD_SETLK, _pack_flock(fcntl.F_WRLCK, purpose))  # the purpose is the length in bytes
     except BlockingIOError:
         return False
     return True

@@ -122,7 +122,7 @@ def require_stable(
 def try_wait(wait: Callable[[], Message]) -> tuple[bool, Message]:
     """Call `wait`. Return True and its observation if its condition is met, else False and the reason.
 
-    A ConditionNotMet that is due to an election is raised again, because it proves nothing.
+    A ConditionNotMet that a Raft leader election caused is raised again: it says nothing about the condition.
     """
     try:
         return True, wait()

@@ -1,8 +1,6 @@
 """Check a swarm that was restored from a real backup against the stacks, volumes and queries of its drill file.
 
 Unlike in a lab drill, the swarm was never observed before, so a `Baseline` supplies only settings, not a past state.
-A failure's `final_after` is how many seconds it must last to end the wait for recovery early. A query is a command
-that prints application data, and its limits are `min` and `max_age`. A `required` `NotChecked` rules out a pass.
 """
 
 from collections.abc import Iterator
@@ -30,6 +28,7 @@ def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Re
     for name, expected in now.expectations.services.items():
         if name not in now.services:
             text = message("The restored swarm has no service {service}", service=name)
+            # `final_after`: once the failure has lasted this many seconds, the wait for recovery may end early.
             yield Reason(Cause.OBJECTS_LOST, text, subject=name, final_after=SETTLE_SECONDS)
         elif expected.lacks:  # a text that names what the lab lacks, such as the service's image
             yield NotChecked(message("service {service}", service=name), expected.lacks)
@@ -78,7 +77,7 @@ def _is_batch_service(expected: ExpectedService, service: Service) -> bool:
 
 
 def check_expected_data(_: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Check that each listed volume has files on its task's node, and that each query's output meets its limits."""
+    """Check that each listed volume has files on its task's node, and each query's output meets `min` and `max_age`."""
     expectations = now.expectations
     if expectations is None or expectations.volumes is None or expectations.queries is None:
         yield _report_missing_observation(message("Data"), now)
@@ -106,6 +105,7 @@ def _find_volume_failure(volume: RestoredVolume) -> Reason | None:
 
 
 def _find_query_failure(query: RestoredQuery) -> Reason | None:
+    """Return the failure, if any, of a query: a command from the drill file that prints application data."""
     name = _describe_query(query)
     texts = {
         QueryOutcome.FAILED: message("{query} fails with exit code {status}", query=name, status=query.exit_code),
@@ -125,7 +125,7 @@ def _find_query_failure(query: RestoredQuery) -> Reason | None:
 
 
 def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
-    """Yield each volume, query and probe that gave no evidence of a restore."""
+    """Yield each volume, query and probe that gave no evidence of a restore. `required` rules out a pass."""
     expectations = now.expectations
     if expectations is None:
         return

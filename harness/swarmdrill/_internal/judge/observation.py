@@ -67,7 +67,7 @@ class Service:
     mode: Literal["replicated", "global", "job"]
     wanted: int  # the replica count, or the number of scheduled tasks of a global service
     always_restarts: bool = True  # the restart condition is `any`, without a limit on attempts
-    restart_delay: float = 5.0
+    restart_delay: float = 5.0  # seconds; Docker's default
     scheduled: int = 0  # the tasks that the managers still intend to run; drops when one ends and is not restarted
     running: tuple[TaskRun, ...] = ()  # healthy, as confirmed by the engines that run them
     completed: tuple[TaskRun, ...] = ()  # exited 0 without being stopped, at any time in the drill
@@ -116,7 +116,7 @@ class ProbeResult:
 class Observation:
     """The swarm at one moment. A field that was not read is None, and `unread` maps its name to the reason."""
 
-    hosts: Mapping[str, MachineReport]
+    hosts: Mapping[str, MachineReport]  # by machine name
     leader: str = ""  # the machine that leads; empty if none does
     members: tuple[Member, ...] | None = None
     services: Mapping[str, Service] | None = None
@@ -125,15 +125,15 @@ class Observation:
     marks: tuple[str, ...] | None = None  # the configs that the drill creates at known times to detect lost writes
     contents: Mapping[str, tuple[str, ...]] | None = None  # HMACs of mounted secrets by `kind/name`; "" if unreadable
     paths: tuple[NetworkPath, ...] | None = None  # the results of the network traffic tests
-    # The next three hold the problem that each test found, and are empty if it passed.
-    discovery: Text | None = None
-    raft: Text | None = None
-    scheduling: Text | None = None
+    # The next three each hold the problem that a test found, and are empty if it passed.
+    discovery: Text | None = None  # the test resolves service names through DNS
+    raft: Text | None = None  # the test compares the managers' Raft logs
+    scheduling: Text | None = None  # the test starts a new task
     # The managers that kept their state through a restore, and whether each was restarted.
     unrestored: Mapping[str, bool] = field(default_factory=dict)
-    has_ipvs: bool = False
+    has_ipvs: bool = False  # whether the kernel has IPVS, which virtual IPs and the ingress mesh need
     unread: Mapping[str, Text] = field(default_factory=dict)
-    data: DataState | None = None
+    data: DataState | None = None  # the contents of volumes and bind mounts, and the results of queries
     # The id of each image in the lab's registry; empty if the image cannot be pulled.
     registry: Mapping[str, str] | None = field(default_factory=dict)
     unmanaged: tuple[UnmanagedContainer, ...] = ()  # read together with `services`
@@ -158,7 +158,7 @@ class Baseline:
     seen: Observation
     same_ids: bool = True  # objects must keep their ids; False if the procedure recreates them
     former: Mapping[str, str] = field(default_factory=dict)  # the old name of each replaced machine, by its new name
-    stable_seconds: float = STABLE_SECONDS
+    stable_seconds: float = STABLE_SECONDS  # how long a task must have run to count as stable
     data: DataBaseline = field(default_factory=DataBaseline)
 
     def old_name(self, machine: str) -> str:

@@ -2,8 +2,6 @@
 
 A query is a command from drill.yaml that prints an application's data. A store is a volume or bind mount. A query runs
 in every task of its service, because each node has its own copy of the store, so a result's key names query and task.
-In a result, `query` is the query's name and `status` its exit code (None without a task to run in). `slot` is the
-task's replica number: empty for a global service, and ANY_SLOT if the query reads over the network, from any task.
 """
 
 from collections.abc import Iterator, Mapping
@@ -25,11 +23,12 @@ def find_counterpart(key: str, results: Mapping[str, QueryResult], baseline: Bas
     because each now mounts the other's copy. A replacement machine counts as the node that it replaced (`old_name`).
     """
     expected = baseline.data.queries[key]
+    # `query` is the query's name. `slot` is the task's replica number, or ANY_SLOT if it reads over the network.
     if not expected.query or expected.slot == ANY_SLOT:  # the result is not tied to one task, so its key identifies it
         return results.get(key)
     completed = [each for each in results.values() if each.query == expected.query and each.status is not None]
     on_same_node = [each for each in completed if baseline.old_name(each.machine) == expected.machine]
-    if not expected.slot:  # a global service
+    if not expected.slot:  # a global service has no replica numbers
         return next(iter(on_same_node), None)
     in_same_slot = next((each for each in completed if each.slot == expected.slot), None)
     nodes_with_copy = {each.machine for each in baseline.data.queries.values() if _reads_same_store(each, expected)}
@@ -82,7 +81,7 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
     # `stale` is the result at the backup before the last, which an outdated dump would give again. It was read on the
     # original machines, so it is paired through a baseline in which no machine was replaced.
     stale = find_counterpart(key, baseline.data.earlier, Baseline(now, data=baseline.data))
-    if actual is None or actual.status is None:
+    if actual is None or actual.status is None:  # no exit code: there was no task to run the query in
         is_global = bool(expected.query) and not expected.slot  # such a service rightly has no task on a drained node
         needs_task = not is_global or expected.machine in map(baseline.old_name, now.eligible_machines)
         yield NotChecked(name, message("{service} has no running task", service=service), required=needs_task)
@@ -97,7 +96,7 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
             age = message("The age of the data behind {query}", query=name)
             yield NotChecked(age, message("An outdated dump would pass. Alter the query's output in data.change."))
     else:
-        is_stale = bool(stale and stale.digest and matches_baseline(stale, actual))
+        is_stale = bool(stale and stale.digest and matches_baseline(stale, actual))  # no digest: no output
         cause, text = _diagnose_mismatch(name, store, baseline, expected, actual, is_stale)
         yield Reason(cause, text, actual.machine, evidence=(text,), subject=subject, final_after=QUERY_SETTLE_SECONDS)
 

@@ -76,7 +76,7 @@ def check_drill(
     provider = registry.selected_provider(settings)
     with result.collect_problems():
         drill.require_files()
-    for entry in spec.all_stacks:
+    for entry in spec.all_stacks:  # skip those with a missing file, which `require_files` has reported
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():
                 result.stacks[entry.name] = load_stack(drill, entry, environment)
@@ -99,13 +99,13 @@ def check_drill(
         is_sealed=spec.lab.is_isolated and not spec.lab.allow,  # isolated without any exception
         labels_known=not spec.has_setup_steps,  # such steps may label the nodes
     )
-    for name, stack in result.stacks.items():
+    for name, stack in result.stacks.items():  # adapt each stack to that lab, and check it alone
         stack.adaptation = adapt(name, stack, lab)
         result.substitutions += stack.adaptation.substitutions
         result.problems += checks.find_deploy_errors(name, stack)
         if not spec.has_setup_steps:  # such steps may add the labels, plugins and images that the services need
             _check_services_can_start(result, stack, lab, provider, are_archives_listed=are_archives_listed)
-    result.problems += checks.find_port_conflicts(result.stacks)
+    result.problems += checks.find_port_conflicts(result.stacks)  # from here on, check the drill as a whole
     result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
     result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)
     result.problems += servers.find_server_errors(drill, result.stacks)
@@ -117,7 +117,7 @@ def check_drill(
         result.problems += probe_counts.find_probe_errors(drill, result.stacks, no_mesh_reason=why_no_mesh)
     if unsupported := network.why_isolation_unsupported(spec.lab, provider):
         result.problems.append(drill.file.error_at(("lab", "network"), unsupported).message)
-    for name in sorted(spec.lab.nodes.keys() - lab.nodes.keys()):
+    for name in sorted(spec.lab.nodes.keys() - lab.nodes.keys()):  # configured in drill.yaml, but not in the lab
         result.problems.append(drill.file.error_at(("lab", "nodes", name), _missing_node_error(name)).message)
     if spec.lab.packages:
         with result.collect_problems():
@@ -198,7 +198,7 @@ def _isolation_warnings(drill: LoadedDrill, provider: Provider) -> Iterator[Mess
 def _null_expectation_warnings(drill: LoadedDrill) -> Iterator[Message]:
     """Warn of probes whose only expectation is YAML's `null`: the user may mean the text that jq and SQL print."""
     for number, probe in enumerate(drill.drill.probes):
-        keys = [key for key in ("contains", "equals") if key in probe.model_fields_set]
+        keys = [key for key in ("contains", "equals") if key in probe.model_fields_set]  # those written in the file
         if len(keys) == 1 and getattr(probe, keys[0]) is None:
             key = keys[0]
             text = message("{key} is null, so the response is not checked. To expect text, put it in quotes.", key=key)

@@ -1,8 +1,4 @@
-"""Run the user's restore, after a disaster or as a rollback, and compare the result with the baseline.
-
-A timed write is a config that the monitor created at a known time; the lost ones show how much a restore has lost.
-The journal collects the drill's findings and checkpoints. A checkpoint is an observation with its baseline and checks.
-"""
+"""Run the user's restore, after a disaster or as a rollback, and compare the result with the swarm at backup time."""
 
 import time
 from collections.abc import Collection, Mapping, Sequence
@@ -38,8 +34,8 @@ class RestorePoint:
 
     state: ClusterState  # without the `ignored_fields`
     secret_digests: Mapping[str, str]  # of the readable secrets
-    timed_write_names: Sequence[str]  # of those that were made before the backup
-    node_ids: Mapping[str, str]
+    timed_write_names: Sequence[str]  # the configs that the monitor created at known times, before the backup
+    node_ids: Mapping[str, str]  # by machine name
     newest_log_position: tuple[int, int]  # the Raft log's last term and index before the disaster
     required_responses: Mapping[str, int]  # the number of nodes that must answer each probe
     canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
@@ -49,14 +45,13 @@ class RestorePoint:
 @dataclass(frozen=True)
 class RestoreResult:
     failures: list[Reason]  # the checks that the restored swarm failed
-    surviving_writes: frozenset[str]  # the names of the monitor's timed writes that exist after the restore
+    surviving_writes: frozenset[str]  # the monitor's configs that exist after the restore; the others were lost
     findings: Sequence[Reason] = ()  # all findings of this restore, including `failures`
 
 
 def read_restore_point(deployment: Deployment) -> RestorePoint:
-    """Return the state that a restore of the last backup must bring back."""
     context = deployment.context
-    contents = deployment.baseline.contents or {}  # the digests of each mounted object, by a name like "secret/NAME"
+    contents = deployment.baseline.contents or {}  # mounted objects' digests after the deployment, by "KIND/NAME"
     backup = context.journal.backups[-1]
     leader_log = read_raft_log(wait_for_leader(context.cluster))
     secrets = {name: digests for name, digests in contents.items() if name.startswith("secret/")}
@@ -84,61 +79,64 @@ def run_restore(
     """Restore the last backup and check the result against the restore point.
 
     `disaster` is None for a rollback. `reported_keys` identify failures that are known, and not waited for again.
-    `managers_run_newer_state` means that managers still have the state from after the backup, which could win over the
-    restored one. That adds two checks: the order of their restarts, and that each started on an older Raft log.
+    `managers_run_newer_state` means that managers still have the state from after the backup, which could win.
     """
     context = deployment.context
-    baseline = _prepare_restore(deployment, restore_point, disaster)
-    cluster, journal = context.cluster, context.journal
+    # 1. Prepare the machines, and note their condition before the restore.
+    target = _prepare_restore(deployment, restore_point, disaster)  # what the restored swarm must match
+    cluster, journal = context.cluster, context.journal  # the journal collects the whole drill's results
     earlier_finding_count = len(journal.findings)
-    impact = assess_state_impact(deployment, disaster, baseline)  # what the disaster did to the swarm's state
+    impact = assess_state_impact(deployment, disaster, target)  # the swarm's state: untouched, damaged or destroyed
     raft_starts = RaftStarts.from_current_logs(cluster)  # tracks the Raft log position of each later engine start
-    # A Python procedure may check that the managers hold nothing newer than its backup, which a timed write would be.
+    # 2. Run the restore. A Python procedure may check that the managers hold nothing newer than its backup, so the
+    # monitor must not create configs meanwhile.
     writes_paused = context.monitor.pause_writes() if context.request.python_procedure else nullcontext()
     with writes_paused, trace.phase("restore"):
         times = RecoveryTimes(time.time())  # `times.began` is the start of the restore
         journal.recovery_times.append(times)
         journal.findings += backup_checks.check_steps(context.procedure.restore(context.roles))
+    # 3. Check how the managers were started.
     log_positions = raft_starts.first_positions_with_log()  # by manager, at its first start with a Raft log
     journal.findings += backup_checks.check_log_positions(log_positions)
     observer = create_observer(deployment, times.began)
-    if managers_run_newer_state:
+    if managers_run_newer_state:  # also check the order of their restarts, and that each started on an older Raft log
         managers = [each.name for each in cluster.managers]
         activity = backup_checks.read_engine_activity(cluster)
         journal.findings += backup_checks.check_restart_order(activity, managers, times.began)
         observer.read_unrestored_managers = partial(raft_starts.unrestored_managers, restore_point.newest_log_position)
+    # 4. Wait until the checks pass or time out. The checkpoint holds the last observation and its checks.
     with trace.phase("check the restored swarm"):
-        record_times = partial(times.record, baseline)  # records when each part of the swarm has recovered
-        checkpoint = check_recovery(  # waits until the checks pass or time out
-            context, message("restore"), observer, baseline, on_observation=record_times, reported_keys=reported_keys
+        record_times = partial(times.record, target)  # records when each part of the swarm has recovered
+        checkpoint = check_recovery(
+            context, message("restore"), observer, target, on_observation=record_times, reported_keys=reported_keys
         )
     observed = checkpoint.observation
     source = find_state_source(  # whether the swarm's state really came from the backup
-        context, impact, baseline, observed, managers_with_log={*log_positions}, restore_started_at=times.began
+        context, impact, target, observed, managers_with_log={*log_positions}, restore_started_at=times.began
     )
     journal.checkpoints[-1] = replace(checkpoint, state_source=source)  # `check_recovery` appended this checkpoint
     failures = [*checkpoint.assess().failures]
     journal.findings += failures
-    surviving_writes = frozenset(observed.marks or ())  # `marks` are the timed writes
+    surviving_writes = frozenset(observed.marks or ())  # `marks` are the names of the monitor's configs
     return RestoreResult(failures, surviving_writes, findings=journal.findings[earlier_finding_count:])
 
 
 def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disaster: DisasterName | None) -> Baseline:
-    """Copy the backup to the machines and let the swarm settle. Return the baseline that the restore must reach."""
+    """Copy the backup to the machines and let the swarm settle. Return what the restored swarm must match."""
     context = deployment.context
     with trace.phase("copy the backup back to the nodes"):
         context.journal.assumptions += prepare_machines_for_restore(context)
     unsettled_note = wait_until_settled(context.cluster, deployment.baseline) if disaster else None
     if unsettled_note:  # the swarm was still reacting to the disaster
         context.step_runner.add_remark(unsettled_note)
-    data_baseline = context.data_tracker.before_restore(context.roles)
-    if any(data_baseline.destroyed_copies(store) for store in data_baseline.stores):  # a store: a volume or bind mount
+    expected_data = context.data_tracker.before_restore(context.roles)
+    if any(expected_data.destroyed_copies(store) for store in expected_data.stores):  # a store: a volume or bind mount
         # A probe that fails while the data is gone depends on that data, so it can show that the data is back.
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
-        data_baseline = replace(data_baseline, probes=failing)
+        expected_data = replace(expected_data, probes=failing)
     same_ids = context.requires_same_ids  # the restored objects must keep their ids
-    baseline = build_restore_baseline(restore_point, deployment.baseline, context.roles, same_ids=same_ids)
-    return replace(baseline, data=data_baseline)
+    target = build_restore_baseline(restore_point, deployment.baseline, context.roles, same_ids=same_ids)
+    return replace(target, data=expected_data)
 
 
 def failure_keys_blamed_on_backups(journal: Journal) -> set[str]:
@@ -151,7 +149,7 @@ def failure_keys_blamed_on_backups(journal: Journal) -> set[str]:
 def build_restore_baseline(
     restore_point: RestorePoint, deployed: Observation, roles: MachineRoles, *, same_ids: bool
 ) -> Baseline:
-    """Combine the observation after the deployment with the objects, node ids and timed writes at the backup."""
+    """Combine the observation after the deployment with the objects, node ids and monitor's configs at the backup."""
     hosts = {name: replace(host, node_id=restore_point.node_ids.get(name, "")) for name, host in deployed.hosts.items()}
     timed_writes = tuple(restore_point.timed_write_names)
     observation = replace(deployed, hosts=hosts, state=restore_point.state, marks=timed_writes)

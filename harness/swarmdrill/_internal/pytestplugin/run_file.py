@@ -89,7 +89,7 @@ class RunFile:
 
     def _describe_run(self) -> RunRecord:
         settings = self._settings
-        remote = remote_workers_of(self._config)
+        remote = remote_workers_of(self._config)  # None unless labs run on other hosts
         remote_hosts = remote.places if remote else {}  # each host's description, by name
         # With several hosts, describe the first: they all have the same packages.
         host_facts = next(iter(remote_hosts.values()), None) or host_info.describe_lab_host(self._provider())

@@ -86,7 +86,7 @@ def run_game_day(
         GameDayEvent.GIVEN_UP.emit()
     ended_at = time.time()
     # Record this before the lab is removed, so that a concurrent `challenge check` can tell why it is gone.
-    scores.record_score(lab, state, "repaired" if day_over.is_repaired else "stopped")
+    scores.record_score(lab, state, "repaired" if day_over.is_repaired else "stopped")  # how the game day ended
     _collect_requests_and_commands(cluster, lab, ended_at)
     GameDayEvent.ENDED.emit(plan.challenge, at=ended_at)
 
@@ -164,7 +164,7 @@ class _GameDayOver:
         if verdict.status is RepairStatus.SOLVED:
             self.is_repaired = True
             GameDayEvent.REPAIRED.emit()
-            scores.record_score(self.lab, self.state, "solved")
+            scores.record_score(self.lab, self.state, "solved")  # as for an ordinary challenge
         elif self._seconds_left() > 0:
             return False
         elif verdict.status is RepairStatus.WRONG:  # time is up, so record what is still broken

@@ -70,7 +70,7 @@ class StoredObject:
 
 def read_object(kind: ObjectKind, message: bytes, digest_key: bytes = b"") -> StoredObject:
     """Decode an object. Without a `digest_key`, contents are reported only by size. Raises InvalidProtobuf."""
-    stored = parse(kind.capitalize(), message)
+    stored = parse(kind.capitalize(), message)  # the protobuf type is named after the kind, such as "Service"
     if kind is ObjectKind.TASK:  # annotations are SwarmKit's message for a name and labels
         annotations = stored.service_annotations
     elif kind in (ObjectKind.RESOURCE, ObjectKind.EXTENSION):

@@ -32,7 +32,7 @@ class ChangeKind(StrEnum):
     SEALED = "cannot be opened"  # the entry is malformed, or no key decrypts it
 
 
-_CHANGE_KINDS = {1: ChangeKind.CREATED, 2: ChangeKind.UPDATED, 3: ChangeKind.REMOVED}
+_CHANGE_KINDS = {1: ChangeKind.CREATED, 2: ChangeKind.UPDATED, 3: ChangeKind.REMOVED}  # by StoreActionKind
 
 
 @dataclass(frozen=True)
@@ -113,7 +113,7 @@ class Replay:
         Raises DecryptionFailed if an entry cannot be decrypted, InvalidProtobuf if one is malformed, and LookupError
         if the log does not cover the index.
         """
-        end = self._log.state.commit if log_index is None else log_index
+        end = self._log.state.commit if log_index is None else log_index  # `_log.state` is Raft's HardState
         encoded, members = self._replay_to(end)
         cluster = _find_cluster_message(encoded)
         digest_key = b"" if cluster is None else derive_digest_key(cluster)  # secrets are shown as keyed digests
@@ -211,7 +211,7 @@ def _decode_store_actions(request: bytes) -> Iterator[tuple[ChangeKind, ObjectKi
 
 
 def _apply_membership_change(members: dict[int, Member], change: Any) -> None:
-    if change.Type == _MEMBER_REMOVED:
+    if change.Type == _MEMBER_REMOVED:  # `change` is a raftpb.ConfChange, whose `NodeID` is a Raft id
         members.pop(change.NodeID, None)
     elif change.Type in (_MEMBER_ADDED, _MEMBER_UPDATED):
         member = _decode_member(parse("RaftMember", change.Context))

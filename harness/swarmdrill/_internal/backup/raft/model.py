@@ -1,6 +1,5 @@
 """Predict whose swarm state survives, and whether the managers converge, when they start with different Raft logs.
 All managers are stopped, some get an older state directory, and all start again, so each log is a prefix of the newest.
-A manager's "fate" is how its log then relates to the leader's. An "old log" is any log other than the newest.
 In Raft, a manager campaigns (asks for votes) under the next election number (term), and a log entry carries the term
 of the leader that wrote it. An entry is committed, and final, once a majority has it. `commit` is the last such index.
 
@@ -47,7 +46,7 @@ class StartOutcome:
 class LogPosition:
     """A manager's Raft log at startup, as reported in etcd raft's `newRaft` log line.
 
-    `term` and `commit` are from its HardState. The term is that of the last entry, or higher after failed candidacies.
+    `term` and `commit` are from its HardState. `term` equals `last_term`, or is higher after failed candidacies.
     `state_name` names the swarm state in this log, such as "newest".
 
     `members` are the managers in this log up to `commit`; None means all that start. Membership is stored in the log,
@@ -55,9 +54,9 @@ class LogPosition:
     """
 
     term: int
-    last_term: int
+    last_term: int  # the term of the log's last entry
     last_index: int
-    commit: int
+    commit: int  # the index of the last committed entry
     state_name: str
     members: frozenset[str] | None = None
 
@@ -116,7 +115,7 @@ def electable_managers(logs: Mapping[str, LogPosition]) -> tuple[str, ...]:
 
 
 def predict(logs: Mapping[str, LogPosition]) -> Prediction:
-    """Predict the outcomes of starting all these managers.
+    """Predict the outcomes of starting all these managers. An "old log" is any log other than the newest.
 
     1. Only an electable manager's state can win, so old logs never win unless they are a majority.
     2. An electable manager with an old log campaigns in its term + 1. If another manager already has a higher term, its
@@ -180,7 +179,7 @@ def _fates_with_unusual_timing(leader: str, logs: Mapping[str, LogPosition]) -> 
 
 
 def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> tuple[ReplicaFate | None, Message]:
-    """Predict and explain the fate if `name` campaigns first. It is None if a newer log then replaces that leader."""
+    """Predict and explain the managers' condition if `name` campaigns first; None if a newer log then deposes it."""
     newer = _managers_with_newer_log(name, logs)  # the managers whose state is lost if `name` stays the leader
     non_members = [other for other in logs if other not in _members(name, logs)]
     if non_members:

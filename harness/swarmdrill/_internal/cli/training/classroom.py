@@ -1,6 +1,4 @@
-"""Give each trainee a seat (a login and a lab) on this host, and show the trainer a scoreboard (`swarmdrill class`).
-The roster lists the seats and the settings that they share.
-"""
+"""Give each trainee a seat (a login and a lab) on this host, and show the trainer a scoreboard (`swarmdrill class`)."""
 
 import argparse
 import asyncio
@@ -101,6 +99,7 @@ def _boot_class(arguments: argparse.Namespace, settings: Settings, language: str
     custom_challenges = {folder.name: str(folder) for folder in folders}
     for folder in custom_challenges.values():
         challenge.load_challenge(folder)  # raises if the challenge is invalid
+    # Update the roster, which lists the seats and what they share. It is saved only once the host is prepared.
     class_variables = _merge_shared_settings(class_roster, settings)
     all_challenges = {**class_roster.challenges, **custom_challenges}
     class_roster = replace(class_roster, settings=class_variables, challenges=all_challenges)
@@ -123,7 +122,7 @@ def _merge_shared_settings(class_roster: ClassRoster, settings: Settings) -> dic
     """Return the class's settings by environment variable. Stored values stay, unless the trainer sets them now."""
     variables = dict(class_roster.settings)
     for option in OPTIONS:
-        is_explicit = option.name in settings.named
+        is_explicit = option.name in settings.named  # `named`: the options that were set, not left at their default
         if option.name in SHARED_SETTINGS and (is_explicit or option.environment_variable not in variables):
             variables[option.environment_variable] = str(getattr(settings, option.name))
     return variables
@@ -188,7 +187,7 @@ def _serve(listen: str, port: int, language: str) -> None:
         _print_line(access_note, language)
         _print_line(message("Ctrl-C closes the logins; the labs keep running."), language)
 
-    with suppress(KeyboardInterrupt):
+    with suppress(KeyboardInterrupt):  # each login runs the subcommand `swarmdrill desk`
         asyncio.run(ssh_server.serve(listen, port, (*SWARMDRILL_COMMAND, "desk", "--", language), print_logins))
 
 

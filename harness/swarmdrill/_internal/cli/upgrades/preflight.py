@@ -1,6 +1,4 @@
-"""Run the preflight checks of `swarmdrill upgrade`, which need no lab, on a swarm, backups, stack or configuration.
-The target is the Docker version of --to (`arguments.after`). A rehearsal (--from) is a trial upgrade in a lab.
-"""
+"""Run the preflight checks of `swarmdrill upgrade`, which need no lab, on a swarm, backups, stack or configuration."""
 
 # Providers and source readers are imported on demand: imports are most of an offline check's time.
 # ruff: noqa: PLC0415
@@ -46,8 +44,10 @@ _REHEARSAL_OPTIONS = ("via", "http_port", "drill", "order", "trials", "moves", "
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print the verdict, the checks and the next command. Return FAILED for an error, or LAB_BROKE if undecided."""
     validate_inputs(arguments)
-    if arguments.after:  # checking daemon.json needs a target, so use the configured file only if there is one
+    # `arguments.after` is --to, the target version. The configured daemon.json can be checked only against a target.
+    if arguments.after:
         arguments.daemon_json = settings.daemon_json
+    # A rehearsal is a trial upgrade in a lab. It needs --from, and this function runs only without that.
     has_rehearsal_option = any(vars(arguments).get(name) for name in _REHEARSAL_OPTIONS)
     allows_no_failures = arguments.max_failed == 0  # --max-failed=0 is set too, although 0 is falsy
     if arguments.depth != Depth.QUICK or has_rehearsal_option or allows_no_failures:
@@ -107,7 +107,7 @@ def run_checks(
 
 def _resolve_target(arguments: argparse.Namespace, settings: Settings) -> str:
     """Return the version number that --to names or, if a check must run that Docker, the name of an engine build."""
-    requested = arguments.after
+    requested = arguments.after  # the value of --to
     name = releases.resolve_version(requested)
     if name in releases.known_releases():
         needs_engine = arguments.daemon_json or arguments.api_client  # both are tested on a running engine

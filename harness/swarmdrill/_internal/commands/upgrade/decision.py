@@ -1,9 +1,4 @@
-"""Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab).
-
-A finding is a reason for NO-GO, and a doubt is a reason for UNKNOWN. A load generator sends requests on a fixed
-schedule, and its lag is how far it falls behind. The maximum lag is a stall, and `requests.late` is the 99th
-percentile. If that is high for the lab's slowdown factor (`speed.pace`), the host is overloaded: timeouts are doubts.
-"""
+"""Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab)."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -34,7 +29,7 @@ from swarmdrill._internal.pipeline.docker_failures import is_secrets_remount_rac
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 
 _CONCLUSIVE_CAUSES = {"members-changed", *DATA_CAUSES}  # an overloaded host cannot explain these
-# The verdict logic is shared with `certify`. Every other verdict is a NO-GO.
+# `derive_verdict` is shared with `certify`, so its pass is called RESTORES. Every other verdict is a NO-GO.
 _DECISION_BY_VERDICT = {DrillVerdict.RESTORES: Decision.GO, DrillVerdict.UNKNOWN: Decision.UNKNOWN}
 NEVER_COVERED = (
     message("outages of services without an HTTP probe"),
@@ -83,10 +78,12 @@ class RunMetadata:
 
 def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> UpgradeVerdict:
     """Return NO-GO if there is a finding, else UNKNOWN if the run is in doubt (as after a `lab_failure`), else GO."""
-    doubts = [lab_failure] if lab_failure else list(_find_doubts(results))
-    findings: list[Reason] = []
+    doubts = [lab_failure] if lab_failure else list(_find_doubts(results))  # the reasons for UNKNOWN
+    findings: list[Reason] = []  # the reasons for NO-GO
     causes: set[str] = set()
     for cause, finding, step_lag_seconds in _find_no_go_reasons(results):
+        # Lag is how far the load generator fell behind its fixed schedule; `late` is its 99th percentile. If that is
+        # high for the lab's slowdown factor (`pace`), the host is overloaded, and a timeout is only a doubt.
         worst_lag_seconds = max(step_lag_seconds, results.load.requests.late)
         if is_timeout(finding) and is_overloaded(worst_lag_seconds, results.speed.pace):
             # Report each overload once. `_find_doubts` has already reported that of the whole run.
@@ -153,7 +150,7 @@ def _format_version_change(earlier: str, later: str) -> str:
 
 def _find_coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
     request = results.plan.request
-    # The last test at full depth restores a backup from after the last step. `after` is a step's number.
+    # A complete run at full depth ends by restoring a backup from after the last step. `after` is a step's number.
     steps_with_later_backup = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
     if request.depth is not Depth.FULL:
         yield from NEEDS_FULL_DEPTH
@@ -223,8 +220,8 @@ def _outage_margin_seconds(results: UpgradeResults) -> float:
 
 
 def _longest_stall_seconds(results: UpgradeResults) -> float:
-    """Return the load generator's maximum lag, or 0 if that is within the measurement's resolution."""
-    max_lag = results.load.requests.latest
+    """Return the load generator's longest stall (its maximum lag), or 0 if it is too short to measure."""
+    max_lag = results.load.requests.latest  # `latest` is the greatest lag, not the most recent
     return max_lag if max_lag > RESOLUTION_SECONDS else 0.0
 
 

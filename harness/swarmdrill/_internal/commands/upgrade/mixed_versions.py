@@ -64,12 +64,12 @@ def run_mixed_version_calls(
 
     `content_file` supplies secrets and configs. Removes what it creates. Raises LabBroken if a node is unreachable.
     """
-    names = {each.name: f"{OWN_NAME_PREFIX}mixed-{next(_numbers)}" for each in managers}
+    object_names = {each.name: f"{OWN_NAME_PREFIX}mixed-{next(_numbers)}" for each in managers}  # by manager
 
     def run_calls(machine: Machine) -> Sequence[Call]:
         if machine == spare:
             return tuple(_run_membership_calls(cluster, spare, managers[0]))
-        return tuple(_run_object_calls(cluster, machine, names[machine.name], content_file))
+        return tuple(_run_object_calls(cluster, machine, object_names[machine.name], content_file))
 
     with trace.phase("test management commands on {machines:,}", machines=managers):
         calls_by_machine = cluster.on_each(run_calls, [*managers, spare])

@@ -209,7 +209,7 @@ class UpgradeOutcome:
     swarmdrill: str  # its version
     versions: Sequence[str]
     engines: dict[str, str]
-    order: str
+    order: str  # the value of --order
     seed: int
     moves: str
     depth: str

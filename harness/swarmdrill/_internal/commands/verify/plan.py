@@ -37,12 +37,12 @@ class BackedUpManager:
 
 @dataclass(frozen=True)
 class RestorePlan:
-    members: tuple[BackedUpManager, ...]
+    members: tuple[BackedUpManager, ...]  # the managers to restore
     forces_cluster: bool  # whether --force-new-cluster is used, because too few managers are backed up for a quorum
     missing_addresses: tuple[str, ...]  # the addresses of the managers without a backup
     engine: str  # the newest Docker version among the backed-up managers; empty if unknown
     locked: bool  # whether any backup is from a swarm with autolock, and so needs an unlock key
-    backup_set: BackupSet | None  # the joint assessment of all backups, including those that are not restored
+    backup_set: BackupSet | None  # the joint assessment of all backups, restored or not
 
     @property
     def objects(self) -> tuple[StoredObject, ...]:
@@ -71,17 +71,17 @@ def plan_restore(
     backups = list(zip(files, inspections, strict=True))
     backup_set = assess_backup_set(backups, unlock_keys)
     _require_restorable(inspections, backup_set)
-    members = tuple(
+    usable = tuple(
         BackedUpManager(_host_name(inspection), _manager_address(inspection), state_files, inspection)
         for state_files, inspection in backups
         if inspection.is_good
     )
     has_quorum = backup_set is None or backup_set.has_quorum
-    newest = max(members, key=_log_position)
-    chosen = members if has_quorum else (newest,)
+    newest = max(usable, key=_log_position)
+    chosen = usable if has_quorum else (newest,)
     state = newest.inspection.state
-    backed_up = {member.address for member in members}
-    all_addresses = [_without_port(each.address) for each in state.members] if state else []
+    backed_up = {member.address for member in usable}
+    all_addresses = [_without_port(each.address) for each in state.members] if state else []  # of all its managers
     return RestorePlan(
         members=chosen,
         forces_cluster=not has_quorum,
@@ -119,7 +119,7 @@ def _log_position(member: BackedUpManager) -> tuple[int, int]:
 
 def _host_name(inspection: Inspection) -> str:
     """Return the manager's host name, or one derived from its node id if the state cannot be opened."""
-    name = inspection.node
+    name = inspection.node  # the node id if the state cannot be opened
     return name if inspection.state and name else f"node-{name[:8]}"
 
 
@@ -144,7 +144,7 @@ def _without_port(address: str) -> str:
 
 def manager_engine_version(inspection: Inspection) -> str:
     """Return the manager's own Docker version. Other nodes may run other versions."""
-    return inspection.exact_engine.partition("+")[0]
+    return inspection.exact_engine.partition("+")[0]  # without the build suffix
 
 
 def is_older_release(engine: str, other: str) -> bool:

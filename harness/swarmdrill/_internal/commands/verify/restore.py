@@ -1,8 +1,4 @@
-"""Restore backups on empty machines, compare the resulting swarm with their contents, and try its services.
-
-A stand-in is the lab's own image, which a service runs if its image is not available. An `absent` image is missing and
-cannot have a stand-in. A member is a backed-up manager, which is restored on one machine of the lab.
-"""
+"""Restore backups on empty machines, compare the resulting swarm with their contents, and try its services."""
 
 import shlex
 import time
@@ -62,7 +58,9 @@ class RestoredBackup:
     def __init__(self, job: VerifyJob, cluster: Cluster) -> None:
         self._plan, self._cluster = job.plan, cluster
         self._image_archives, self._unlock_keys = job.images, job.unlock_keys
-        self._member_by_machine = dict(zip(cluster.managers, job.plan.members, strict=True))
+        self._member_by_machine = dict(
+            zip(cluster.managers, job.plan.members, strict=True)
+        )  # one backed-up manager each
         self._uncommitted_ids = job.uncommitted_ids
         self.findings: list[Reason] = []
         self.notes: list[Message] = []
@@ -81,7 +79,7 @@ class RestoredBackup:
         cluster, members = self._cluster, self._member_by_machine
         services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
         images = load_images(cluster, services, self._image_archives)
-        if names := sorted(images.stand_ins):
+        if names := sorted(images.stand_ins):  # their services run the lab's own image (a stand-in) instead
             note = message(
                 "a stand-in replaces these unavailable images: {names:,} (supply them with --images DIR)", names=names
             )
@@ -181,14 +179,16 @@ class RestoredBackup:
         should_run = {each.id: each for each in services if _should_have_tasks(each)}
         node_ids = [member.node_id for member in self._plan.members]
         blockers = find_startup_blockers(cluster, manager, self._plan.objects, node_ids)  # unmet needs by service id
-        startable = {  # the services that have all they need, including an image or a stand-in
+        startable = {  # the services that have all they need; an `absent` image is missing and can have no stand-in
             id_: each for id_, each in should_run.items() if not blockers[id_] and image_name(each) not in images.absent
         }
+        # Let them start, and find those that do not.
         self.notes += filter(None, (unpin_image_digest(manager, each, images) for each in startable.values()))
         stand_in_ids = [id_ for id_, each in startable.items() if image_name(each) in images.stand_ins]
         names = {id_: each.name for id_, each in startable.items()}
         startup = ServiceStartup(names, stand_in_ids, restored_node_ids=node_ids, stale_task_ids=self._plan.task_ids)
         startup_failures = startup.find_idle_services(cluster, manager)  # why a service has no task, by its id
+        # Record for each service whether it runs, and what it lacks.
         unmet_needs = {each.id: (*_unmet_image_needs(each, images), *blockers[each.id]) for each in services}
         for id_, failure in startup_failures.items():
             unmet_needs[id_] += (failure,)

@@ -126,7 +126,7 @@ def _temporary_sources(backports: AptSource, sudo_prefix: Sequence[str]) -> Iter
             (directory / name / f"swarmdrill{backports.suffix}").write_text(backports.text, encoding="utf-8")
         for file in (*SOURCES_DIRECTORY.glob("*.sources"), *SOURCES_DIRECTORY.glob("*.list")):
             (directory / "both" / file.name).symlink_to(file)
-        for file in apt.PACKAGE_LISTS_DIRECTORY.glob("*_*"):
+        for file in apt.PACKAGE_LISTS_DIRECTORY.glob("*_*"):  # the lists, without `lock` and `partial`
             (directory / "lists" / file.name).symlink_to(file)
         yield directory
     finally:

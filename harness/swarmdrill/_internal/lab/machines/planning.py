@@ -129,7 +129,7 @@ def require_matching_plan(lab: Lab, settings: Settings) -> None:
     """Raise UsageProblem when a planned lab differs from the request: results would be reported for the wrong lab."""
     plan = lab.plan()
     name = lab.directory.name
-    wants_client = settings.client is not None
+    wants_client = settings.client is not None  # an empty tuple is a client without extra packages
     requested = _LabShape(settings.provider, settings.engine, settings.managers, settings.workers, wants_client)
     roles = [node.role for node in plan.nodes]
     planned = _LabShape(plan.provider, plan.engine, roles.count("manager"), roles.count("worker"), "client" in roles)
@@ -143,7 +143,7 @@ def require_matching_plan(lab: Lab, settings: Settings) -> None:
         )
         raise UsageProblem(problem)
     if settings.docker_host != AUTO:
-        lab_backend = registry.provider_of_lab(lab).service
+        lab_backend = registry.provider_of_lab(lab).service  # names the daemon that runs its machines
         if lab_backend != registry.selected_provider(settings).service:
             problem = message(
                 "lab '{lab}' is on {here}, but you requested {asked}: run `swarmdrill down` first",

@@ -1,8 +1,4 @@
-"""Remove labs: this process's own, those of dead processes, and those that the user names.
-
-A lab is "kept" if it is meant to outlive its process. Its resources are its containers or VMs, networks and volumes.
-Each resource has labels with its lab's id and directory. A lab is "verified" if that directory is this user's lab.
-"""
+"""Remove labs: this process's own, those of dead processes, and those that the user names."""
 
 import os
 import shlex
@@ -33,9 +29,9 @@ LOCK_SECONDS = 120
 class SkippedLab:
     """A lab left in place, because its ownership is unverified or its provider unreachable."""
 
-    lab: str
+    lab: str  # its id; empty if the resources' labels have none
     directory: str
-    resources: tuple[str, ...]
+    resources: tuple[str, ...]  # the names of its containers or VMs, networks and volumes
     reason: str
     remedy: str = message("Remove the directory by hand if nobody needs it.")  # shown if there are no `resources`
 
@@ -64,7 +60,7 @@ class SkippedLab:
 
 @dataclass(frozen=True)
 class LabInventory:
-    labs: tuple[Lab, ...]  # the verified ones
+    labs: tuple[Lab, ...]  # those whose directory is verified as this user's lab
     unverified: tuple[SkippedLab, ...]
 
 
@@ -118,9 +114,9 @@ def discover_labs(host: Host) -> LabInventory:
     resources: dict[tuple[str, str], list[str]] = {(lab.id, str(lab.directory)): [] for lab in list_labs()}
     labs: dict[str, Lab] = {}
     skipped: list[SkippedLab] = []
-    for label in _list_labels(host):
-        # `exclusion_reason` says why a resource is not part of the lab on its label. If that lab is verified, skip just
-        # this resource. Otherwise the next loop skips the whole lab.
+    for label in _list_labels(host):  # one per container, VM, network or volume: its lab's id and directory
+        # `exclusion_reason` says why a resource is not part of the lab on its label. If that lab is this user's, skip
+        # just this resource. Otherwise the next loop skips the whole lab.
         if label.exclusion_reason and not ownership.find_ownership_problem(label.lab, label.directory):
             exclusion = str(label.exclusion_reason)
             skipped.append(SkippedLab(label.lab, label.directory, resources=(label.resource_name,), reason=exclusion))
@@ -148,7 +144,7 @@ def remove_dead_labs(host: Host) -> tuple[SkippedLab, ...]:
         inventory = discover_labs(host)
         skipped = list(inventory.unverified)
         for lab in inventory.labs:
-            if lab.is_kept or lab.in_use():
+            if lab.is_kept or lab.in_use():  # a kept lab is meant to outlive its process
                 continue
             if reason := unreachable_reason(lab):
                 remedy = message("It will be removed once that service is back.")
@@ -220,7 +216,7 @@ def remove_labelled_resources(lab_id: str, host: Host, *, include_kept_by_others
         with trace.phase("remove the resources labelled with lab '{lab}'", lab=lab_id):
             for provider in running_providers(hosts.known_hosts(host)):
                 if any(label.lab == lab_id for label in provider.labels()):
-                    provider.remove_lab(lab_id, None)
+                    provider.remove_lab(lab_id, None)  # None: whichever directory the labels name
 
 
 @contextmanager

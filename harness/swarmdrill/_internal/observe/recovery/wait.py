@@ -1,9 +1,4 @@
-"""Wait for a swarm to recover: run all checks under one deadline, and stop early once the verdict cannot change.
-
-A basic observation is cheap and partial; a full one adds the slow tests (`add_details`). A failure that needs an
-operator has a `final_after`, and is conclusive once it has lasted that many seconds. Any other may still heal.
-An unmanaged container still runs although its task has ended. Docker may take its stop grace period to stop it.
-"""
+"""Wait for a swarm to recover: run all checks under one deadline, and stop early once the verdict cannot change."""
 
 import time
 from collections.abc import Callable, Collection, Sequence
@@ -64,11 +59,11 @@ def wait_for_recovery(
 
 
 def _is_within_grace_period(container: UnmanagedContainer) -> bool:
-    return container.seconds < container.grace  # if so, Docker may still stop it, so it cannot be judged yet
+    return container.seconds < container.grace  # its task has ended, but Docker may take this long to stop it
 
 
 def _wait_out_grace_period(observer: Observer, observation: Observation) -> Observation:
-    """Observe again once the unmanaged containers have stopped or outlived their stop grace period."""
+    """Observe again once the containers without a task have stopped or outlived their stop grace period."""
     tasks = {each.task for each in observation.unmanaged}
 
     def poll_stopped_or_expired() -> Answer[None]:
@@ -101,7 +96,10 @@ class _RecoveryPoller:
     had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
 
     def poll(self) -> Answer[Observation]:
-        """Judge a basic observation and, less often, a full one. Return `Done` once the verdict cannot change."""
+        """Return `Done` once the verdict cannot change.
+
+        Judge a cheap, partial (basic) observation and, less often, a full one, which adds the slow tests.
+        """
         # Poll sparingly, to leave the CPU to the recovering swarm.
         if time.monotonic() - self.last_basic_observation_at < self.pause_seconds:
             return NotYet(self.pending_reason)
@@ -141,10 +139,11 @@ class _RecoveryPoller:
         if self.had_basic_failures and not basic_failures:
             return True
         scaled = self.observer.cluster.clock.seconds
+        # Only a failure that needs an operator has a `final_after`.
         needs_operator = bool(self.failing_since) or any(each.final_after for each in basic_failures)
         is_swarm_starting = bool(basic_failures) and not needs_operator  # every failure may still heal
         if is_swarm_starting and self.last_full_observation_at == _NEVER:
-            # Pretend that one ran a normal interval ago. The first is then delayed only while the startup lasts.
+            # Backdate by the normal interval: the first is then due when the startup ends or its interval has passed.
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_FULL_INTERVAL)
         total_wait_seconds = self.last_basic_observation_at - self.started_at
         base_interval = scaled(_STARTUP_FULL_INTERVAL if is_swarm_starting else _NORMAL_FULL_INTERVAL)
@@ -170,8 +169,8 @@ class _RecoveryPoller:
         """Update `failing_since`, and return whether the conclusive failures give the same verdict as all failures."""
         scaled = self.observer.cluster.clock.seconds
         now = self.last_basic_observation_at
-        needing_operator = [each for each in assessment.failures if each.final_after]
+        needing_operator = [each for each in assessment.failures if each.final_after]  # the others may still heal
         self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in needing_operator}
         if any(now - self.failing_since[each.key] < scaled(each.final_after or 0) for each in needing_operator):
-            return False  # one of them is not conclusive yet
+            return False  # a failure is conclusive only once it has lasted for its `final_after` seconds
         return bool(needing_operator) and derive_verdict(needing_operator) is derive_verdict(assessment.failures)

@@ -107,7 +107,7 @@ def _lose_worker(target: DisasterTarget) -> MachineRoles:
 
 def _remove_stack(target: DisasterTarget) -> MachineRoles:
     for name in reversed(target.stacks):  # a later stack may use an earlier one's network
-        Stack(name, Path()).take_away(target.running_cluster)
+        Stack(name, Path()).take_away(target.running_cluster)  # removes it by name, so it needs no Compose file
     return target.roles
 
 
@@ -172,7 +172,7 @@ def _leave_swarm(target: DisasterTarget) -> MachineRoles:
     for machine in reversed(cluster.machines):  # the leader leaves last
         reply = machine.engine.docker("swarm", "leave", "--force", why=why, timeout=60)
         if not reply.succeeded and not reply.refused("not part of a swarm", "context deadline exceeded"):
-            reply.or_raise()
+            reply.or_raise()  # not for a timeout: the wait below shows whether the machine has left
     what = message("every machine has left the swarm")
     cluster.wait_for_each(what, why_still_member, seconds=DISASTER_SECONDS, machines=cluster.machines)
     # A stopped engine cannot leave the swarm, so delete its state instead.
@@ -252,7 +252,9 @@ def _plan_with_replacements(plan: Plan, replacement_names: Mapping[str, str]) ->
 
 
 def _all_managers_but_one(roles: MachineRoles) -> Sequence[Machine]:
-    return [machine for machine in roles.cluster.managers if machine.name != roles.any_follower]
+    return [
+        machine for machine in roles.cluster.managers if machine.name != roles.any_follower
+    ]  # one follower survives
 
 
 _DISASTERS: Mapping[Disaster, Callable[[DisasterTarget], MachineRoles]] = {

@@ -1,8 +1,7 @@
 """Take a node or a service down for the time of a backup, without changing the swarm's objects.
 
 A data service has a store (a volume or bind mount), or a query (a command in drill.yaml that prints its data).
-If an outage made Swarm move its task away from the data, the backup procedure would be blamed for that loss. So only
-pinned data services, whose tasks can run nowhere else, are taken down. "Listed" means under `data:` in drill.yaml.
+"Listed" means under `data:` in drill.yaml.
 """
 
 import shlex
@@ -52,6 +51,7 @@ def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injecto
     services_on: dict[Machine, list[str]] = {}  # the data services of each node
     for node in stoppable:
         services_on[node] = [service for service, node_names in nodes_by_service.items() if node.name in node_names]
+    # If Swarm moved a task away from its data, the backup procedure would be blamed. A pinned task cannot move.
     candidates = [node for node in stoppable if all(_is_pinned(deployment, each) for each in services_on[node])]
     if not candidates:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))

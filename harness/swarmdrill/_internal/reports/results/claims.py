@@ -99,9 +99,9 @@ class _Entry:
 
     @model_validator(mode="after")
     def _require_rationale(self) -> "_Entry":
-        unusual = {self.expected, *self.expected_on.values()} - {"held"}
-        if unusual and not self.because:
-            raise ValueError(f"it is expected to be {', '.join(sorted(unusual))}, so `because` is required")
+        other_than_held = {self.expected, *self.expected_on.values()} - {"held"}
+        if other_than_held and not self.because:
+            raise ValueError(f"it is expected to be {', '.join(sorted(other_than_held))}, so `because` is required")
         return self
 
 

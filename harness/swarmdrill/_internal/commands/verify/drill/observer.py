@@ -37,11 +37,8 @@ _NEVER_BLOCKERS = (RequirementKind.AVAILABILITY, RequirementKind.CONSTRAINT_IN_B
 class RealBackupObserver(Observer):
     """An observer that also fills in `expectations` and runs the drill's probes.
 
-    The inherited `_services` and `_tasks` are the Engine API's documents from the latest observation. The inherited
-    `_read_section` calls a function; if that fails, it returns None and adds the error to `_read_errors`.
-    A blocker is something that a service needs and the lab lacks, such as a volume plugin; it excuses the service.
-    A stand-in is a placeholder for a missing image. Reports hide all text from the backup, which is production data,
-    unless it is passed to `declare_public`. `copy_began` is the Unix time at which the backup entered the lab.
+    The inherited `_services` and `_tasks` are the Engine API's documents from the latest observation.
+    `copy_began` is the Unix time at which the backup entered the lab.
     """
 
     def __init__(
@@ -50,9 +47,10 @@ class RealBackupObserver(Observer):
         super().__init__(roles.cluster, copy_began)
         self._request = request
         self._images = images
+        # Reports hide all text from the backup, which is production data, unless it is passed to `declare_public`.
         self._concealer = request.private_log.concealer
         self._declared = DeclaredData(request.drill, request.stacks)
-        self._blockers: dict[str, Message] = {}  # by service name
+        self._blockers: dict[str, Message] = {}  # by service: what it needs and the lab lacks, which excuses it
         self.data = DataReader(self._declared, roles.cluster, request.private_log, copy_began)
         self._monitor = Monitor(
             roles.cluster,
@@ -79,6 +77,7 @@ class RealBackupObserver(Observer):
             return replace(observation, probes=None)
         self._concealer.declare_public(*observation.services, *self._images.stand_ins.values())
         with trace.hiding_command_output(), trace.polling():
+            # If the function fails, `_read_section` returns None and adds the error to `_read_errors`.
             expectations = self._read_section("expectations", partial(self._read_expectations, observation))
             observation = replace(observation, expectations=expectations)
             probes = None
@@ -138,7 +137,7 @@ class RealBackupObserver(Observer):
     def _describe_blocker(self, spec: Document, state: Service) -> Message:
         """Return why the service cannot run in the lab; empty if it can."""
         name = spec["Name"]
-        if name in self._images.stand_ins:
+        if name in self._images.stand_ins:  # it runs a placeholder instead of its missing image
             image = self._images.stand_ins[name]
             return message("The lab does not have the image {name}. Supply it with --images.", name=image)
         known_blocker = self._blockers.get(name, NO_MESSAGE)
@@ -160,7 +159,7 @@ class RealBackupObserver(Observer):
         return NO_MESSAGE
 
     def _find_blockers(self, manager: Machine) -> dict[str, Message]:
-        """Return each service's blockers as one message, which is empty if it has none."""
+        """Return what each service needs and the lab lacks, such as a volume plugin; an empty message if nothing."""
         objects = list(_read_nodes_and_networks(manager))  # `find_startup_blockers` takes a backup's objects
         hostnames = {each.hostname for each in self._request.identities.values()}
         lab_node_ids = [each.id for each in objects if each.kind is ObjectKind.NODE and each.name in hostnames]

@@ -1,8 +1,6 @@
 """Read a Compose file as the services and networks that `docker stack deploy` would create.
 
-This needs neither a Docker client nor the secret and environment files that the stack refers to. A `Setting` is a
-value in the file, and a `Document` an object of the Engine API. `read_fields` converts settings by a table in `fields`.
-A missing key gives a `Setting` with the value None. An unresolved setting is one that uses an unset variable.
+This needs neither a Docker client nor the secret and environment files that the stack refers to.
 """
 
 import ipaddress
@@ -29,6 +27,7 @@ def read_stack(path: Path, variables: Mapping[str, str]) -> SwarmFacts:
 def describe_stack(compose: ComposeFile) -> SwarmFacts:
     """Return the services and networks of a loaded Compose file. Raises UsageProblem as `read_stack` does."""
     file = compose.file
+    # A `Setting` is a value in the file. Indexing it with a missing key gives a `Setting` whose value is None.
     root = Setting(compose, file.data if isinstance(file.data, dict) else None, unresolved_settings=set())
     extends = (each["extends"] for each in root["services"].as_mapping().values())
     for setting in (root["include"], *extends):
@@ -40,12 +39,13 @@ def describe_stack(compose: ComposeFile) -> SwarmFacts:
         raise root["services"].invalid_value_error(message("at least one service"))
     attached = {each["Target"] for service in services for each in service["Spec"]["TaskTemplate"]["Networks"]}
     networks = [_network_document(name, root["networks"][name]) for name in sorted(attached)]
-    unresolved = sorted(root.unresolved_settings)
+    unresolved = sorted(root.unresolved_settings)  # the settings read above that use an unset variable
     file_name = file.path.name
     return SwarmFacts(nodes=(), services=services, networks=networks, source=file_name, unresolved_settings=unresolved)
 
 
 def _service_document(name: str, service: Setting, volumes: Setting) -> Document:
+    """Return the service as an Engine API object. `read_fields` converts the settings that a `fields` table lists."""
     deploy, placement, logging = service["deploy"], service["deploy"]["placement"], service["logging"]
     constraints = [each.as_text() for each in placement["constraints"].as_sequence()]
     task = {
@@ -70,7 +70,7 @@ def _service_document(name: str, service: Setting, volumes: Setting) -> Document
 
 def _container_document(service: Setting, volumes: Setting) -> Document:
     container_fields = read_fields(fields.CONTAINER, service)
-    variables = [each for each in container_fields.get("Env", ()) if not each.startswith(f"{_API_VERSION}=")]
+    other_variables = [each for each in container_fields.get("Env", ()) if not each.startswith(f"{_API_VERSION}=")]
     ulimits = [
         {"Name": name, **read_fields(fields.ULIMIT if isinstance(limit.value, dict) else fields.SINGLE_ULIMIT, limit)}
         for name, limit in service["ulimits"].as_mapping().items()
@@ -78,7 +78,7 @@ def _container_document(service: Setting, volumes: Setting) -> Document:
     return {
         **container_fields,
         "Image": service["image"].as_text(),
-        "Env": sorted([*variables, *_api_version_env(service["environment"])]),
+        "Env": sorted([*other_variables, *_api_version_env(service["environment"])]),
         "Mounts": [_mount_document(each, volumes) for each in service["volumes"].as_sequence()],
         "Ulimits": ulimits,
         "OomScoreAdj": service["oom_score_adj"].as_int(),
