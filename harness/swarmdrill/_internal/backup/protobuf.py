@@ -88,7 +88,7 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
         "global_job": (11, "|Nothing"),
     },
     "ReplicatedService": {"replicas": (1, "uint64")},
-    "Nothing": {},
+    "Nothing": {},  # for messages whose presence matters, but none of their fields
     "TaskSpec": {"container": (1, "ContainerSpec")},
     "ContainerSpec": {"image": (1, "string"), "mounts": (8, "[Mount]")},
     "Mount": {"type": (1, "uint64"), "source": (2, "string"), "readonly": (4, "bool")},
@@ -156,7 +156,7 @@ def parse(name: str, content: bytes) -> Any:
 def message_classes(messages: Mapping[str, Mapping[str, tuple[int, str]]]) -> dict[str, Any]:
     """Build protobuf classes, by name, from a table in the format of `_MESSAGES`."""
     file = FileDescriptorProto(name=f"{_PACKAGE}.proto", package=_PACKAGE, syntax="proto3")
-    flat_names = {name: name.replace(".", "_") for name in messages}
+    flat_names = {name: name.replace(".", "_") for name in messages}  # protobuf allows no dot in a message's name
     for name, fields in messages.items():
         message = file.message_type.add(name=flat_names[name])
         for field, (number, kind) in fields.items():

@@ -90,8 +90,8 @@ def has_all_records(content: bytes) -> bool:
 def next_record_offset(content: bytes, offset: int) -> int | None:
     """Return the offset of the first record at or after `offset`, skipping any garbage, or None if there is none.
 
-    Payload bytes can look like a record, so each candidate must be confirmed. To limit the search to about 1 s, the
-    candidate that takes it past `_MAX_PARSED_BYTES` is accepted unconfirmed.
+    Payload bytes can look like a record, so each candidate must be confirmed. To limit the search to about 1 s, a
+    candidate is accepted unconfirmed once the sizes of all candidates add up to more than `_MAX_PARSED_BYTES`.
     """
     nonzero = _NOT_ZERO.search(content, offset)  # skip the preallocated zeros
     if not nonzero:
@@ -192,8 +192,8 @@ class RecordReader:
     """Iterates over the records of WAL segments, which may be given in any order.
 
     A torn (partly written) record at the end of the last segment is not damage: an engine repairs it at startup. After
-    the iteration, `torn_write_location` is its location, and `lost_records_location` is that of records past the log's
-    end, which an engine drops silently. Both are empty if there are none.
+    the iteration, `torn_write_location` says where it is. `lost_records_location` says where more records follow a torn
+    record or the zeros that end the log; an engine drops those silently. Each is empty if there is no such place.
 
     Iterating raises DamagedLog if a segment is missing or misnamed, or a record is corrupt.
     """
@@ -255,7 +255,7 @@ class RecordReader:
         record = parse("walpb.Record", message)
         kind, checksum, data = record.type, record.crc, record.data
         if kind == RecordKind.CHECKSUM:
-            # Each segment starts with the checksum so far. The first one's covers deleted segments, so it is trusted.
+            # A segment starts with the checksum so far. In the first, it covers deleted segments and cannot be checked.
             if self._checksum not in (0, checksum):  # 0: this is the first record
                 raise _InvalidRecord("the checksum is wrong")
             self._checksum = checksum

@@ -1,7 +1,4 @@
-"""Create, open and remove directories safely in locations that other users can write to.
-
-Here, the state directory is swarmdrill's own work directory, which holds labs and their keys.
-"""
+"""Create, open and remove directories safely in locations that other users can write to."""
 
 import fcntl
 import os
@@ -26,9 +23,10 @@ _IGNORE_TEXT = "# Written by swarmdrill: this directory has the private keys of 
 
 
 def prepare_state_directory(directory: Path) -> None:
-    """Create and mark the state directory, so that state is never mixed with a user's files. Call it before any use.
+    """Create and mark the state directory, swarmdrill's own work directory for labs and keys. Call it before any use.
 
-    `.swarmdrill` needs no marker. Raises UsageProblem if the directory has files but no marker, or is inaccessible.
+    The marker keeps state and a user's files apart: raises UsageProblem if the directory has files but no marker
+    (`.swarmdrill` needs none), or is inaccessible.
     """
     try:
         if is_state_directory(directory):
@@ -95,7 +93,7 @@ def open_directory(path: Path) -> Iterator[int]:
     """
     descriptor = os.open("/", os.O_PATH | _OPEN_FLAGS)
     try:
-        for depth, part in enumerate(path.parts[1:], start=2):
+        for depth, part in enumerate(path.parts[1:], start=2):  # `depth` counts the components so far, with the root
             mode = os.O_RDONLY if depth == len(path.parts) else os.O_PATH  # parents need not be readable
             child = _open_child(descriptor, part, Path(*path.parts[:depth]), mode)
             os.close(descriptor)
@@ -145,7 +143,7 @@ def remove_if_owned(path: Path) -> None:
                 if os.fstat(directory).st_uid != os.geteuid():
                     return
                 remove_contents(directory)
-        except NotADirectoryError:
+        except NotADirectoryError:  # a symlink or a file
             return
         os.rmdir(path.name, dir_fd=parent)
 

@@ -190,7 +190,7 @@ def _run_and_report_errors(argv: list[str]) -> int:
     except BrokenPipeError:
         # Discard further output, because the reader closed the pipe, as in `swarmdrill status | head`.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        return ExitStatus.UNREAD
+        return ExitStatus.UNREAD  # the output was not read to its end
     except OSError as problem:
         status = ExitStatus.BAD_REQUEST if problem.errno in BAD_PATH_ERRNOS else ExitStatus.LAB_BROKE
         return _report_error(message("operating system error: {problem}", problem=message_from_error(problem)), status)
@@ -199,7 +199,7 @@ def _run_and_report_errors(argv: list[str]) -> int:
     except SwarmdrillError as problem:
         status = ExitStatus.LAB_BROKE if isinstance(problem, HarnessError) else ExitStatus.FAILED
         return _report_error(message_from_error(problem), status)
-    except Exception as problem:  # a bug in swarmdrill says nothing about the user's backup
+    except Exception as problem:  # LAB_BROKE, not FAILED: a bug in swarmdrill says nothing about the user's backup
         import traceback  # noqa: PLC0415  (needed only after a bug)
 
         print(redact(traceback.format_exc()), file=sys.stderr, end="")
@@ -222,9 +222,9 @@ def _run(argv: list[str]) -> int:
     if subcommand and not subcommand.is_read_only and os.name == "nt":  # its module cannot load on Windows
         from swarmdrill._internal.host import support  # noqa: PLC0415
 
-        support.require_supported_host(provider="docker")
+        support.require_supported_host(provider="docker")  # raises, with a clearer message than the import would
     module = import_module(f"swarmdrill._internal.cli.{subcommand.module}") if subcommand else None
-    command: list[str] = []
+    command: list[str] = []  # the words after `--`, as in `swarmdrill ssh manager1 -- ls`
     if subcommand and subcommand.accepts_command and "--" in argv:
         separator = argv.index("--")
         argv, command = argv[:separator], argv[separator + 1 :]

@@ -82,7 +82,7 @@ def change_engine(cluster: Cluster, machines: Sequence[Machine], version: str) -
     image = prepare_engine_image(cluster, version)
     with trace.phase("{names:,}: switch to Docker {version}", names=names, version=version):
         cluster.stop_docker(machines)
-        logs = cluster.on_each(lambda machine: machine.saved_log(), machines)  # for the new machines
+        logs = cluster.on_each(lambda machine: machine.saved_log(), machines)  # the machines are recreated below
         cluster.disconnect(machines)
         cluster.lab.plan_engine(names, version, image)  # tells Vagrant which image to boot
         vagrant.recreate_machines(cluster.lab, names, cluster.clock)
@@ -150,7 +150,7 @@ def max_leaderless_seconds(cluster: Cluster) -> float:
 
 
 def wait_for_listed_version(cluster: Cluster, machine: Machine, version: str) -> None:
-    """Wait up to 120 s (scaled) until every manager lists the machine with `version`. Raises ConditionNotMet."""
+    """Wait until all managers list the machine with `version`. Raises ConditionNotMet after 120 s (more if slow)."""
 
     def describe_mismatch(manager: Machine) -> Message:
         """Return what the manager lists instead of `version`, or NO_MESSAGE if it lists that."""

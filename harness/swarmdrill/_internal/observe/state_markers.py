@@ -101,7 +101,7 @@ def make_newest_state(cluster: Cluster) -> None:
 def read_shown_states(cluster: Cluster) -> Mapping[str, ManagerState]:
     """Return the state that each manager's API shows, by name. This is its leader's state, not necessarily its own.
 
-    A manager without a leader for 30 s (scaled) is `ManagerState.SILENT`. Raises DaemonError for any other error.
+    A manager without a leader for 30 s (more on a slow host) is SILENT. Raises DaemonError for any other error.
     """
     return cluster.on_each(lambda machine: _read_shown_state(cluster, machine), cluster.managers)
 

@@ -101,7 +101,7 @@ def pytest_itemcollected(item: pytest.Item) -> None:
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Begin the drill if any collected test needs a cluster."""
     config = session.config
-    if config.option.collectonly or not session.items:
+    if config.option.collectonly or not session.items:  # no test will run, so the last drill's JUnit file may stay
         last_junit.preserve_if_drill_requested(config)
     if not any(needs_cluster(item) for item in session.items):
         return
@@ -133,7 +133,7 @@ def _skip_if_lab_unsuitable(item: pytest.Item, settings: Settings) -> None:
         capable = (other for other in others if not capabilities.describe_missing_capabilities(other, needs))
         suggestion = next((f"; run it with --provider={other.name}" for other in capable), "")
         item.add_marker(pytest.mark.skip(reason=f"provider {provider.name} has no {lacking}{suggestion}"))
-    lab_settings = settings_for(item, settings)
+    lab_settings = settings_for(item, settings)  # with the lab size and engine that this scenario asks for
     if settings.reuse and lab_settings != settings:
         machines = f"{lab_settings.managers} managers and {lab_settings.workers} workers"
         reason = f"needs {machines} with engine {lab_settings.engine}, which the reused lab lacks"
@@ -143,7 +143,7 @@ def _skip_if_lab_unsuitable(item: pytest.Item, settings: Settings) -> None:
 
 
 def _skip_if_procedure_unsuitable(item: pytest.Item, settings: Settings) -> None:
-    """Skip a scenario that needs the steps of the default procedure (`PROCEDURES[0]`) if the chosen one lacks them."""
+    """Skip a scenario that needs a `DocumentProcedure` (a cold backup, like `PROCEDURES[0]`) if it is not chosen."""
     if settings.procedure == PROCEDURES[0] or not (uses_chosen_procedure(item) and needs_document_procedure(item)):
         return
     from swarmdrill._internal.procedures import cold_backup, loading  # noqa: PLC0415  (they load the lab)

@@ -57,7 +57,7 @@ class Reporting:
         self._is_controller = is_xdist_controller(config)
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._run_file = RunFile(config, settings, self._profile)
-        self._has_summary = self._has_started = False  # whether the final results were saved, and a scenario has begun
+        self._has_summary = self._has_started = False  # the final results are saved; any scenario has begun
         self.result_collector = ResultCollector()  # collects each scenario's results from its events
         # The reports of running scenarios, by phase. The key includes the worker, since two may run the same node id.
         self._pending_reports: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
@@ -68,10 +68,10 @@ class Reporting:
         self._brief_output: BriefOutput | None = None  # the progress bar of a parallel run without -v
         self._allure_generator: PreloadedGenerator | None = None
         self._dead_workers: set[object] = set()
-        self._buffered_events: list[Event] = []
+        self._buffered_events: list[Event] = []  # those before `open_files`, which replays them into the files
         self._stop_buffering: Callable[[], None] = lambda: None
         self._earlier_results: frozenset[Path] = frozenset()  # the Allure results from before this session
-        # The Allure directory that this process manages; None if the user or the controller has already chosen one.
+        # Allure's results directory, to be emptied and marked here; None if the user or the controller has chosen one.
         self._own_results_dir = None if config.option.allure_report_dir else results_dir(settings)
         if not self._worker_id:
             owned_files.require_no_foreign_files(settings.reports_dir, self._own_results_dir)
@@ -91,7 +91,7 @@ class Reporting:
         if presenter := self._config.pluginmanager.get_plugin(REPORTER_PLUGIN):  # a command's own live output
             self._subscribe(presenter)
             return
-        if self._worker_id and is_brief(self._config):
+        if self._worker_id and is_brief(self._config):  # the controller's progress bar is the only output
             return
         # Duplicate the descriptor: pytest captures both streams, and execnet discards a worker's stdout.
         stream = os.fdopen(os.dup(2 if self._worker_id else 1), "w", encoding="utf-8", buffering=1)
@@ -136,7 +136,7 @@ class Reporting:
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, Any, Any]:
         scenario = (stored_name_of(item), trial_of(item), title_of(item))
         trace.emit_scenario_started(*scenario)
-        result = yield
+        result = yield  # runs the scenario; `pytest_runtest_logreport` appends its record
         trace.emit_scenario_finished(*scenario, status=self.records[-1].status)
         return result
 
@@ -170,7 +170,7 @@ class Reporting:
         # The last report is that of the teardown, or the one without a phase that xdist creates for a dead worker.
         if report.when not in ("setup", "call"):
             record = self._record_scenario(self._pending_reports.pop(key))
-            if not self._worker_id:
+            if not self._worker_id:  # a worker leaves printing and saving to the controller
                 self._print_result(report.nodeid, record)
         if self._worker_id:
             return
@@ -301,7 +301,7 @@ class Reporting:
     def _record_interrupted_scenarios(self) -> None:
         """Record the scenarios whose outcome is known, but whose teardown was interrupted."""
         for key, phases in list(self._pending_reports.items()):
-            if "call" in phases or not all(report.passed for report in phases.values()):
+            if "call" in phases or not all(report.passed for report in phases.values()):  # or setup did not pass
                 self._record_scenario(self._pending_reports.pop(key))
 
     def _build_report(self) -> Path | str:

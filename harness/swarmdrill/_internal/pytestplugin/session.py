@@ -36,7 +36,7 @@ class RemoteWorkers(Protocol):
     """The xdist controller's interface to workers on other hosts."""
 
     @property
-    def places(self) -> Mapping[str, Mapping[str, Any]]: ...
+    def places(self) -> Mapping[str, Mapping[str, Any]]: ...  # the facts about each remote host, by host name
 
     @property
     def given_up(self) -> Mapping[str, str]:
@@ -100,8 +100,8 @@ def shard_reports_dir(config: pytest.Config) -> Path | None:
 
 
 def _command_line_values(config: pytest.Config) -> Mapping[str, Any]:
-    """Return the command-line values. An option that `swarmdrill` forwarded without a value gets its default."""
-    forwarded = option_origins(config)
+    """Return the command-line values. An option that `swarmdrill` passed only an origin for gets its default."""
+    forwarded = option_origins(config)  # where the user set each option, even if to its default, by `dest`
     defaults = {option.name: option.default for option in OPTIONS if option.dest in forwarded}
     return {option.name: config.getoption(option.dest) or defaults.get(option.name) for option in OPTIONS}
 

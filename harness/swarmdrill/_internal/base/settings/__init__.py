@@ -65,14 +65,14 @@ class Settings:
     managers: int
     workers: int
     client: tuple[str, ...] | None
-    even_managers: bool
+    even_managers: bool  # whether an even number of managers is allowed
     subnet: str
     registry: bool
-    keep: str
+    keep: str  # when to leave a lab running
     reuse: bool
     record_states: bool
     repeat: int
-    examples: int
+    examples: int  # the number of random sequences
     timeout_scale: float
     reports_dir: Path
     state_dir: Path

@@ -28,9 +28,9 @@ def pytest_arguments(
 ) -> list[str]:
     """Return pytest's arguments: the settings, `user_argv`, and `scenarios` unless the user names files.
 
-    `selection` maps each pytest option that selects scenarios to its origin, which lets error messages name what the
-    user typed. For example, `{"--swarmdrill-scenario=full-flow": "swarmdrill_scenario=--scenario"}`. An origin has the
-    form `DEST=SOURCE`: the option's argparse `dest`, and the flag, environment variable or ini key that set it.
+    An option's origin lets error messages name what the user typed. It is `DEST=SOURCE`: the option's argparse `dest`,
+    and the flag, environment variable or ini key that set it. `selection` maps each pytest option that selects
+    scenarios to its origin: `{"--swarmdrill-scenario=full-flow": "swarmdrill_scenario=--scenario"}`.
 
     Named files run with their project's pytest configuration. Built-in scenarios ignore that configuration, except for
     the fixture overrides in the project's conftest.py.
@@ -66,7 +66,7 @@ def pytest_arguments(
 
 
 def _import_mode_option(user_paths: Sequence[Path]) -> tuple[str, ...]:
-    """Use importlib mode, which allows test files with equal names, for such files and for the built-in scenarios."""
+    """Choose importlib mode for the built-in scenarios, or if two of the user's test files have the same name."""
     files = {file for path in user_paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])}
     has_duplicate_names = len({file.name for file in files}) < len(files)
     return ("--import-mode=importlib",) if has_duplicate_names or not user_paths else ()

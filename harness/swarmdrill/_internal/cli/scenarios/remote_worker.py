@@ -37,7 +37,7 @@ from swarmdrill._internal.lab.remote.lease import HEARTBEAT_SECONDS, WorkerLease
 from swarmdrill._internal.observe.assertions import expected_claim_outcome
 
 # The keys that the controller adds to xdist's worker input.
-OPTIONS_KEY = "swarmdrill_order"  # a `WorkerOptions`
+OPTIONS_KEY = "swarmdrill_order"  # the dict from `WorkerOptions.to_plain_data`
 RESULTS_KEY = "swarmdrill_results"  # the results channel
 COLLECTED_FILE = "collected.json"
 # Blocks on a pipe that only the worker holds open, then removes its labs and files.
@@ -57,7 +57,7 @@ def run_worker(channel: Any) -> None:
     locations.set_state_directory(settings.state_dir)
     settings.reports_dir.mkdir(parents=True, exist_ok=True)
     worker_input[COLLECTED_FILE_KEY] = str(settings.reports_dir / COLLECTED_FILE)
-    user_argv, selection = options["given"], options["wanted"]  # see `WorkerOptions.to_plain_data`
+    user_argv, selection = options["given"], options["wanted"]  # the user's pytest arguments; scenario options
     argv = arguments.pytest_arguments(user_argv, selection, settings, locations.scenarios_directory())
     load_this_plugin = ("-p", __name__)
     _start_cleaner(settings)
@@ -82,11 +82,11 @@ def _start_heartbeat(channel: Any, settings: Settings) -> None:
 
     def exit_with_proxy() -> None:
         with suppress(ProcessLookupError):
-            if os.getppid() == proxy_pid:
+            if os.getppid() == proxy_pid:  # otherwise the proxy has exited, and its PID may have been reused
                 os.kill(proxy_pid, signal.SIGKILL)
         os._exit(1)
 
-    lease = WorkerLease(exit_with_proxy, HEARTBEAT_SECONDS * settings.timeout_scale)
+    lease = WorkerLease(exit_with_proxy, HEARTBEAT_SECONDS * settings.timeout_scale)  # calls it unless renewed in time
     channel.setcallback(lambda _: lease.renew())
     lease.on_each_heartbeat(lambda: channel.send(True))
 
@@ -126,7 +126,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_collection_finish() -> None:
     """Re-enable the garbage collection that `worker_entry` disabled."""
-    gc.freeze()
+    gc.freeze()  # exempts the objects created so far, such as modules, from later collections
     gc.enable()
 
 

@@ -4,11 +4,7 @@ without a fault (good backups), then a backup under each fault, and then restore
 All backups come first, so that they run on the original machines. The restores follow from the newest backup to the
 oldest, each after the same disaster. A damaged backup comes last, because its restore is the most likely to do harm.
 
-A "trial" is one backup under a fault, with the restore of what it left.
-A "generation" is a version of the data: at the start of the backup ("attempt"), at the last good backup before that
-("last-good"), or just before the disaster ("live"). "Doubts" are the reasons for an unknown verdict.
-Each restore is judged against the generations that it may bring back: `NEW_BACKUP_GENERATIONS` (attempt or live) or
-`ANY_BACKUP_GENERATIONS` (all three). An "injector" causes a fault at one place or time, and gets a trial of its own.
+A "trial" is one backup under a fault, with the restore of what it left. "Doubts" are reasons for an unknown verdict.
 """
 
 import signal
@@ -126,7 +122,7 @@ class _FaultDrill:
         self._pending_restores: dict[int, PendingRestore] = {}  # by the trial's position in `recording.trials`
         self._last_restore: RestoreObservation | None = None
         # The lab changes the swarm's state and the listed data before each backup, but never the registry. Without
-        # `data.change` steps, a second backup of a registry may have nothing to write, which is not its fault.
+        # `data.change` steps, a second backup of a registry may have nothing to write, and is not to blame for it.
         self._is_registry_static = disaster is Disaster.REGISTRY_LOST and not deployment.context.drill.data.change
 
     def run(self) -> None:
@@ -167,12 +163,12 @@ class _FaultDrill:
                 raise LabBroken(_REGISTRY_UNCHANGED)
             if assessment.failures:
                 return False
-            # To signal a backup at the right moments (triggers), the drill first finds them by watching the next one.
+            # Triggers are the moments at which to signal a backup. This makes the next good backup record them.
             self._backups.needs_triggers = any(each in _SIGNAL_BY_FAULT for each in self._faults)
         return True
 
     def _plan_injectors(self, fault: Fault) -> Sequence[Injector]:
-        """Return one injector for each place or time at which the fault can strike. Raises NotApplicable."""
+        """Return an injector, which causes the fault, for each place or time it can strike. Raises NotApplicable."""
         deployment, destinations = self._deployment, self._destinations
         self._reject_python_procedure()
         match fault:
@@ -200,7 +196,7 @@ class _FaultDrill:
         except NotApplicable as reason:
             self._add_trial(FaultTrial(fault, skipped=reason.why))
             return
-        for inject in injectors:
+        for inject in injectors:  # one trial each
             self._run_trial(fault, inject)
         all_skipped = all(each.skipped for each in self.recording.trials[earlier_trial_count:])
         if fault in _SIGNAL_BY_FAULT and all_skipped and not self._backups.blocked_reason:
@@ -208,7 +204,7 @@ class _FaultDrill:
             self._add_trial(FaultTrial(fault, doubts=(doubt,)))
 
     def _run_trial(self, fault: Fault, inject: Injector) -> None:
-        if not self._backups.recover_backup_procedure():  # backups still fail since an earlier fault
+        if not self._backups.recover_backup_procedure():  # an earlier fault still makes every backup fail
             self._add_trial(FaultTrial(fault, skipped=self._backups.blocked_reason))
             return
         try:
@@ -242,7 +238,11 @@ class _FaultDrill:
         return None if assess_restore(restore, NEW_BACKUP_GENERATIONS).problems else pre_fault_backup
 
     def _generations(self, attempt: SwarmContents) -> dict[Generation, SwarmContents]:
-        """Return the generations to compare a restore with: the data at the backup's start, and the live data."""
+        """Return the generations (versions of the data) that a restore is compared with.
+
+        "attempt" is the data at the start of the backup, and "live" the data just before the disaster. Some callers add
+        "last-good", from the good backup before it. `NEW_BACKUP_GENERATIONS` excludes that; the other sets accept it.
+        """
         return {"attempt": attempt, "live": self._backups.live_contents}
 
     def _restore_good_backup(self, backup: GoodBackup) -> RestoreObservation:
@@ -285,7 +285,7 @@ class _FaultDrill:
             return
         for files in choose_files_to_damage(good_backup.new_files, good_backup.files.listing):
             with trace.phase("restore a damaged backup"):
-                if not is_damage_unnoticed(self._restore_damaged_backup(good_backup, files)):
+                if not is_damage_unnoticed(self._restore_damaged_backup(good_backup, files)):  # the restore noticed
                     return
         doubt = message("The fault did not take effect: the restore worked although every file was truncated")
         self._add_trial(FaultTrial(Fault.BACKUP_DAMAGED, doubts=(doubt,)))
@@ -306,7 +306,7 @@ class _FaultDrill:
         live_restore = self.restores.restore_in_place(generations)
         trial = replace(trial, live_restore=live_restore)
         self._update_trial(position, trial)
-        if not assess_restore(live_restore, ANY_BACKUP_GENERATIONS).problems:
+        if not assess_restore(live_restore, ANY_BACKUP_GENERATIONS).problems:  # it left the running swarm intact
             restore = self.restores.restore_after_disaster(damaged_files, generations, DAMAGED_BACKUP_GENERATIONS)
             trial = replace(trial, restore=restore)
             self._update_trial(position, trial)

@@ -96,7 +96,7 @@ class SwarmSize:
 
     def with_target_versions(self, moves: Sequence[Move]) -> Iterator[tuple[Move, int]]:
         """Yield each move with the index of its target version (0 is the first). Raises ValueError if it is invalid."""
-        version_index_by_role = Counter[str]()
+        version_index_by_role = Counter[str]()  # every role starts at 0
         for move in moves:
             for role in set(move.roles):
                 version_index_by_role[role] += -1 if move.is_downgrade else 1
@@ -146,7 +146,7 @@ class SwarmSize:
                 return moves
             tested.add(smaller)
             if still_fails(smaller):
-                moves = smaller
+                moves = smaller  # otherwise, the next round tries the next candidate of the same plan
 
 
 def format_moves(moves: Sequence[Move]) -> str:
@@ -155,7 +155,7 @@ def format_moves(moves: Sequence[Move]) -> str:
 
 
 def _smaller_plans(moves: Moves) -> Iterator[Moves]:
-    """Yield smaller plans, the smallest first, because each attempt boots a lab."""
+    """Yield smaller plans, the smallest first (the plan's bare prefixes), because each attempt boots a lab."""
     without_tests_and_pauses = tuple(Move(each.roles, each.is_downgrade) for each in moves)
     yield from (without_tests_and_pauses[:prefix_length] for prefix_length in range(1, len(moves) + 1))
     # Drop two adjacent moves, such as a downgrade and the upgrade that undoes it, and then single moves.

@@ -90,7 +90,7 @@ def _read_listing(machine: Machine) -> ManagerListing:
         rows = engine.listed(endpoint, why=message("list every {kind}", kind=kind.value)).rows()
         objects[kind] = {row["ID"]: row for row in rows}
     # An engine that cannot read the swarm's state silently omits its networks (moby network_routes.go,
-    # getNetworksList). So networks are listed between the other kinds and this request, which fail in that case.
+    # getNetworksList). The requests before and after the networks' do fail then, so the omission is noticed.
     swarm = listing.swarm_info(engine, why=message("read the node's swarm status"))
     cluster = swarm.get("Cluster")
     if swarm.get("Error") or not cluster:
@@ -104,7 +104,7 @@ def compare_objects(
 ) -> Iterator[tuple[RestoredObject, Message]]:
     """Yield each backed-up object's state on the restored managers, with its problem (empty if it has none)."""
     for stored in objects:
-        if stored.kind not in (*LIST_ENDPOINTS, ObjectKind.CLUSTER) or stored.is_predefined:
+        if stored.kind not in (*LIST_ENDPOINTS, ObjectKind.CLUSTER) or stored.is_predefined:  # such as tasks
             continue
         kind, name = stored.kind.value, stored.name or stored.id
         row_by_manager = {manager: listed.objects[stored.kind].get(stored.id) for manager, listed in listings.items()}

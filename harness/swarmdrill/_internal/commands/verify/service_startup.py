@@ -103,7 +103,7 @@ class ServiceStartup:
     restored_node_ids: Collection[str]
     stale_task_ids: Collection[str]  # the tasks stored in the backup
     _tasks: Sequence[Row] | None = field(default=None, init=False)  # from the latest listing that succeeded
-    # The tasks with a container, according to the nodes. A manager also lists those that ran at backup time.
+    # From the nodes, because a manager still lists the tasks that ran at backup time as running, without a container.
     _task_ids_with_container: Collection[str] = field(default=(), init=False)
 
     def find_idle_services(self, cluster: Cluster, manager: Machine) -> dict[str, UnmetRequirement]:
@@ -122,7 +122,7 @@ class ServiceStartup:
 
     def _poll_startup(self, cluster: Cluster, manager: Machine) -> Answer[Message]:
         answer = _try_listing(manager, _TASKS_ENDPOINT)
-        if not isinstance(answer, Done):
+        if not isinstance(answer, Done):  # the manager has no leader yet
             return answer
         self._tasks = answer.value
         containers = cluster.on_each(list_task_containers, cluster.managers).values()
@@ -145,7 +145,7 @@ class ServiceStartup:
         return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in with_container)
 
     def _find_permanent_failure(self, service_id: str) -> UnmetRequirement | None:
-        """Return a task's failure if a retry would fail the same way. A real program may recover; a stand-in cannot."""
+        """Return a failure that a retry would repeat. An exit counts only for a stand-in: real programs may recover."""
         for task in self._new_tasks(service_id):
             error = task["Error"]
             if _LOG_DRIVER_ERROR in error:

@@ -65,7 +65,7 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
     answer = query_engine(host)
     if answer.is_access_denied:
         raise steps.UserMustAct(_JOIN_GROUP_ADVICE)
-    if not answer.error:
+    if not answer.error:  # it already runs, so only its version is left to check
         if tools.parse_version(answer.version) < MINIMUM_VERSION:
             too_old = check_engine_version(host).problem
             raise steps.UserMustAct(message("upgrade this host's Docker Engine: {problem}", problem=too_old))
@@ -168,7 +168,7 @@ def raise_inotify_limit() -> None:
     # Write the file directly, because a host may lack sysctl(8).
     line = f"echo {inotify.RECOMMENDED_LIMIT} > {shlex.quote(str(inotify.LIMIT_FILE))}"
     manual_command = shlex.join(("sudo", "sh", "-c", line))
-    if (prefix := apt.root_prefix()) is None:
+    if (prefix := apt.root_prefix()) is None:  # None: neither root nor able to use sudo
         raise steps.StepFailed(message("root is needed: {command}", command=manual_command))
     with steps.step("allow {number} inotify instances until the next reboot", number=inotify.RECOMMENDED_LIMIT):
         if prefix:  # not root, so use sudo

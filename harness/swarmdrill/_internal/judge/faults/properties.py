@@ -80,7 +80,7 @@ class FaultJudgement:
 
 def _judge_assessment(assessment: Assessment, cause: Cause, describe: _Describer) -> PropertyResult:
     """Return VIOLATED if a check failed, with its text from `describe`; else UNKNOWN for missing data; else HOLDS."""
-    if not assessment.problems:  # the failed checks, or else those that lacked data
+    if not assessment.problems:  # no check failed, and no required check lacked data
         return _HOLDS
     if not assessment.failures:
         return PropertyResult(CheckStatus.UNKNOWN, join_messages(assessment.problems))
@@ -169,15 +169,15 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
         return _NOT_APPLICABLE
     if trial.next_backup is None:
         return _UNREACHED_RESULT
-    # A swarm that was down already violates SWARM_RUNS, so it is not counted again here.
-    was_running = trial.backup.swarm is not None and not trial.backup.swarm.assess().failures
+    # If the faulty backup left the swarm down, `check_swarm_runs` reports that, so ignore the swarm here.
+    was_running = trial.backup.swarm is not None and not trial.backup.swarm.assess().failures  # after the faulty backup
     assessment = runs.assess_backup(trial.next_backup if was_running else replace(trial.next_backup, swarm=None))
     result = _judge_assessment(
         assessment, Cause.NEXT_BACKUP_FAILED, lambda why: message("The next backup did not work: {why}", why=why)
     )
     if result.status is not CheckStatus.HOLDS or not trial.had_idle_backup:
         return result
-    # An idle backup exited 0 without writing anything. One ran between the faulty backup and `next_backup`.
+    # `had_idle_backup`: between the faulty backup and `next_backup`, another one exited 0 without writing anything.
     # Writing nothing is correct only if the fault left a complete backup, so the files that it left must restore.
     return _judge_restore(
         trial.restore,
@@ -194,7 +194,7 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
     live_restore = trial.live_restore  # on the running swarm, whereas `trial.restore` follows a disaster
     if live_restore is None:
         return _UNREACHED_RESULT
-    if live_restore.steps.failures:
+    if live_restore.steps.failures:  # it reported the damage, which is safe if it changed nothing
         return _check_swarm_untouched(live_restore)
 
     def describe(why: Message) -> Message:
@@ -248,7 +248,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     # A failure of the first backups ends the drill. If the recording has doubts, the lab may be at fault: ignore it.
     first_backups = () if recording.doubts else recording.first_backups
     failures = [failure for each in first_backups for failure in runs.assess_backup(each).failures]
-    # The backup made after all faults is restored. Only if that fails, the one made before them is restored too.
+    # `final_restore` is of the backup made after all faults. `first_restore`, of the one before them, ran if it failed.
     after_faults = _check_faultless_restore(recording.final_restore)
     before_faults = _check_faultless_restore(recording.first_restore)
     doubts = [*recording.doubts]
@@ -277,7 +277,7 @@ def _blame_failed_final_restore(
     # If the backup before the faults restores, a fault spoiled the later backups although they seemed to work.
     suspects = [each for each in trials if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
     if before_faults == _HOLDS and suspects:
-        suspects[-1].results[Property.NEXT_BACKUP_WORKS] = after_faults
+        suspects[-1].results[Property.NEXT_BACKUP_WORKS] = after_faults  # blame the last such fault
         return ()
     if before_faults.status is CheckStatus.UNKNOWN:  # the caller reports that as a doubt
         return ()

@@ -77,7 +77,7 @@ def read(file: Path) -> str:
     config = parse_json(text, file)
     if not isinstance(config, dict):
         raise UsageProblem(message("{file}: expected a JSON object", file=file))
-    if max(len(text.encode()), len(json.dumps(config))) > MAX_BYTES:
+    if max(len(text.encode()), len(json.dumps(config))) > MAX_BYTES:  # as written, and as it will be re-encoded
         raise UsageProblem(message("{file} exceeds the size limit of {limit} KiB", file=file, limit=MAX_BYTES // 1024))
     return text
 

@@ -68,7 +68,7 @@ SETUP_COMMANDS = (
 
 
 def _service_loss(service: str, field: str, plant: str, undo: str, *other_fields: str) -> PlantedLoss:
-    """Return a loss that `docker service update` plants with the options `plant` and undoes with `undo`."""
+    """Return a loss that `docker service update` plants (options `plant`, `undo`) in `field` and `other_fields`."""
     fields = tuple(f"service/{service} {each}" for each in (field, *other_fields))
     return PlantedLoss(fields, (f"{_UPDATE} {plant} {service}",), (f"{_UPDATE} {undo} {service}",))
 
@@ -115,14 +115,14 @@ SERVICE_LOSSES = (
     ),
     _service_loss("listed", f"{_TASK}.Networks", "--network-rm mesh", "--network-add mesh"),
     _service_loss("scaled", "Spec.Mode.Replicated.Replicas", "--replicas 1", "--replicas 0", "Tasks"),
-    # Both pairs of updates end with the same Spec, so only PreviousSpec differs.
+    # Planting and undoing both end with the hostname `kept`, so only PreviousSpec differs: `one` or `two`.
     PlantedLoss(
         fields=("service/kept PreviousSpec.TaskTemplate.ContainerSpec.Hostname",),
         plant_commands=(f"{_UPDATE} --hostname one kept", f"{_UPDATE} --hostname kept kept"),
         undo_commands=(f"{_UPDATE} --hostname two kept", f"{_UPDATE} --hostname kept kept"),
     ),
     PlantedLoss(
-        fields=("service/addressed Endpoint.VirtualIPs",),
+        fields=("service/addressed Endpoint.VirtualIPs",),  # rejoining the network gives the service a new virtual IP
         plant_commands=(f"{_UPDATE} --network-rm mesh addressed", f"{_UPDATE} --network-add mesh addressed"),
         unrestorable_fields=(IgnoredField("service", "Endpoint.VirtualIPs", "is allocated again"),),
     ),
@@ -193,7 +193,7 @@ def wait_until_detected(engine: Engine, before: ClusterState, fields: Collection
     """Wait until the comparison with `before` reports all `fields`, and return its description of them.
 
     A field includes its object: `service/web Spec.Mode.Replicated.Replicas`. A change in a subfield counts, and so does
-    the loss of a parent. Raises ConditionNotMet with the undetected fields after 30 s (scaled).
+    the loss of a parent. Raises ConditionNotMet with the undetected fields after 30 s (more on a slow host).
     """
     what = message("the loss of {fields:,} is detected", fields=fields)
     return engine.wait(what, partial(_poll_all_detected, engine, before, fields), seconds=state.SETTLED_SECONDS)

@@ -44,7 +44,7 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
         line = title_of(run.step)
         output = run.result.output_tail.strip().splitlines()[-_OUTPUT_LINES:]
         evidence = (f"$ {run.step.run.strip()}", *output)
-        status = run.result.exit_code
+        status = run.result.exit_code  # None if it timed out
         if status is None or run.result.interruption:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)
         else:
@@ -101,7 +101,7 @@ def check_log_positions(positions: Mapping[str, StartPosition]) -> Iterator[Reas
         return
     furthest_ahead = max(positions, key=lambda name: (positions[name].term, positions[name].commit))
     behind = [name for name, position in positions.items() if position.last_index < positions[furthest_ahead].commit]
-    if len(behind) > len(positions) // 2:
+    if len(behind) > len(positions) // 2:  # a majority
         text = message(
             "the backups are inconsistent: {machine}'s has {more} committed entries, and those of {others:,} have "
             "fewer",
@@ -121,9 +121,9 @@ def _was_running(events: Sequence[tuple[float, str]], timestamp: float) -> bool:
 def check_hot_copies(
     contents: Mapping[str, BackupContents], activity: EngineActivity, started_at: float, ended_at: float
 ) -> Iterator[Reason]:
-    """Report backups that contain a running engine's files, unless the watcher saw that machine make a cold copy.
+    """Report backups that contain a running engine's files, unless `activity` shows a cold copy on that machine.
 
-    This catches the hot copies that the watcher misses: those made in an engine's first seconds.
+    This catches the hot copies that `watch-engine` misses: those made in an engine's first seconds.
     """
     for name, content in contents.items():
         saw_cold_copy = any(event == "cold" and started_at <= at <= ended_at for at, event in activity.get(name, ()))

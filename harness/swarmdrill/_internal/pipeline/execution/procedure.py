@@ -17,7 +17,7 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun, 
 from swarmdrill._internal.pipeline.request.drill_file import Drill, Step
 from swarmdrill._internal.pipeline.request.python_procedure import ProcedureClass
 
-_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)  # LabBroken, but not lab faults
+_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)  # these do not count as lab failures
 _HOST_EXHAUSTION_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)  # a Python class runs on this host
 
 
@@ -69,7 +69,7 @@ class PythonProcedure:
         return self._run("restore", restore_last)
 
     def _run(self, phase: str, action: Callable[[], None]) -> tuple[StepRun, ...]:
-        """Call a method of the class, and record it as a step: one result per failed machine, or a single success."""
+        """Call a method of the class, and record it as a step: a result per failed machine, or one success under ""."""
         step = Step(run=f"{self._name}.{phase}")
         began = time.time()
         failures: Mapping[str, CommandExit] = {}

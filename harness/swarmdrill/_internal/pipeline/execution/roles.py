@@ -104,7 +104,7 @@ def current_leader(cluster: Cluster) -> str:
     def ask_for_leader(machine: Machine) -> str:
         why = message("find the leader")
         try:
-            # This uses an extra engine socket: a request to /run/docker.sock would make systemd start a stopped engine.
+            # `listed` uses a second socket: a request to /run/docker.sock would make systemd start a stopped engine.
             nodes = machine.engine.listed(NODES, why=why, timeout=NODE_LIST_TIMEOUT_SECONDS).rows()
         except DaemonError:
             return ""

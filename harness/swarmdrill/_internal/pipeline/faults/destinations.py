@@ -73,7 +73,7 @@ def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
 
 
 class Destinations:
-    """A drill's destination `paths`. They are empty if `unknown_files_reason` says why backups cannot be found."""
+    """A drill's destinations. If backups cannot be found, `paths` is empty and `unknown_files_reason` says why."""
 
     def __init__(self, context: DrillContext) -> None:
         self._context = context
@@ -139,7 +139,7 @@ class Destinations:
             machine.shell.quietly(f"for path in {shlex.join(self.paths_on(machine))}; do {clear}; done")
             for copy_by_machine in (saved.keep, saved.servers):
                 if copy := copy_by_machine.get(self._name_before_disaster(machine)):
-                    transfer.upload(machine, copy, paths=())  # `paths` would be cleared first, which is already done
+                    transfer.upload(machine, copy, paths=())  # no `paths` for `upload` to clear: that was done above
 
         machines = [each for each in roles.all_machines if self._name_before_disaster(each) in changed_machine_names]
         roles.cluster.on_each(put_back_on, machines)

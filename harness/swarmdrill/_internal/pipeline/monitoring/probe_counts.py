@@ -94,7 +94,7 @@ def read_image_ids(cluster: Cluster, running: RunningContainers) -> dict[str, st
 
 def expected_responses(
     cluster: Cluster,
-    probes: Mapping[Probe, str],
+    probes: Mapping[Probe, str],  # each probe's name
     stacks: Mapping[str, ComposeFile],
     running: RunningContainers,
     *,
@@ -108,7 +108,7 @@ def expected_responses(
     expected = {}
     for probe, name in probes.items():
         port = find_published_port(probe, stacks) if "{node}" in probe.url else None
-        if port is None:
+        if port is None:  # not sent to every node, or no stack publishes its port
             expected[name] = 1
         elif port.uses_routing_mesh and not host_mode_ports:
             expected[name] = max(len(cluster.machines), 1)
@@ -154,7 +154,7 @@ def poll_probes(samples: Samples, required_responses: Mapping[str, int]) -> Answ
 
 
 def combine_samples(samples: Samples, required_responses: Mapping[str, int]) -> list[Sample]:
-    """Merge all samples into one series, which passes whenever every probe has its expected number of responses."""
+    """Merge all samples into one series, which passes whenever every probe has its required number of responses."""
     latest: dict[str, Sample] = {}  # the newest sample so far from each probe and node
     series = []
     in_time_order = sorted((each.at, name, each) for name, answers in samples.items() for each in answers)

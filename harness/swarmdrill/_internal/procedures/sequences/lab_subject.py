@@ -48,8 +48,8 @@ class ClusterSubject:
 
     def __init__(self, cluster: Cluster, procedure: DocumentProcedure, compose_file: Path) -> None:
         self._cluster, self._procedure, self._compose_file = cluster, procedure, compose_file
-        self._backup = Backup(BACKUP_DIR, {})
-        self._restored_since_stop: set[str] = set()
+        self._backup = Backup(BACKUP_DIR, {})  # each manager's latest backup; none yet
+        self._restored_since_stop: set[str] = set()  # the managers' names
         self._logs_at_start = LogMark(dict.fromkeys(cluster.managers, 0))  # offsets at the last start of all managers
 
     @property
@@ -60,7 +60,7 @@ class ClusterSubject:
         """Wait until all managers agree, and return the leader and the names of the marker configs."""
         self._cluster.leader()  # waits for an election
         self._cluster.wait_ready()
-        leader = self._cluster.leader()
+        leader = self._cluster.leader()  # ask again: it may have changed while the managers became ready
         if self._restored_since_stop == set(self.names):  # all were restored, so the objects must match the backups
             self._restored_since_stop = set()
             expect_restored_objects(leader, self._backup.inspections.values())

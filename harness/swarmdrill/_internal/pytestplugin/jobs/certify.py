@@ -49,7 +49,7 @@ def _load_request(config: pytest.Config) -> DrillRequest:
         request: DrillRequest = job.request
         return request
     drill = read_drill(Path(config.getini(DRILL_FILE_INI_KEY)))
-    as_host = config.getini(AS_HOST_INI_KEY) == "yes"
+    as_host = config.getini(AS_HOST_INI_KEY) == "yes"  # publish every port in host mode
     preflight = check_drill(drill, settings_of(config), process_environment(), host_mode_ports=as_host)
     preflight.raise_if_problems()
     return DrillRequest(drill, preflight.stacks, as_host, disasters=drill.drill.disaster_names)
@@ -99,7 +99,7 @@ def test_disaster(
         timeline=_timeline(request.node.stash[SAMPLER]),
         transcript=transcript_name(worker_id(pytestconfig)),
     )
-    if job:
+    if job:  # return the outcome to the command or, without one, in the test's properties
         job.results.append(outcome)
     else:
         request.node.user_properties.append((OUTCOME_PROPERTY, STORED_OUTCOME.dump_json(outcome).decode()))
@@ -117,6 +117,6 @@ def _raise_unless_restored(outcome: DrillOutcome) -> None:
         raise LabBroken(message("{remarks:;}", remarks=outcome.unknown_causes), details)
     if outcome.verdict is not DrillVerdict.RESTORES:
         failures = [each for each in outcome.reasons if each.severity is not Severity.WARNING]
-        failures.sort(key=lambda each: causal_rank(each.id))
+        failures.sort(key=lambda each: causal_rank(each.id))  # causes before their consequences
         reasons = [message("{id}: {text}", id=each.id, text=each.text) for each in failures]
         raise ClaimRefuted(message("{verdict}: {reasons:;}", verdict=outcome.verdict.value, reasons=reasons), details)

@@ -76,8 +76,8 @@ class DisasterResult:
 
     disaster: StoredDisaster
     verdict: DrillVerdict
-    trials: int
-    measured: Sequence[Costs]
+    trials: int  # the number that have an outcome
+    measured: Sequence[Costs]  # what each trial cost, such as its durations
     phases: Sequence[outcome.StoredPhase]
     steps: Sequence[outcome.StoredStep]
     docker: Sequence[Text]
@@ -135,9 +135,9 @@ class Certificate:
     name: Text
     verdict: DrillVerdict
     issued: datetime
-    swarmdrill: str
+    swarmdrill: str  # its version
     lab: dict[str, str]
-    subjects: Sequence[DrilledFile]
+    subjects: Sequence[DrilledFile]  # the input files, from `digest_input_files`
     disasters: Sequence[DisasterResult]
     reasons: Sequence[StoredReason]
     proves: Sequence[Text]
@@ -206,7 +206,7 @@ def build_certificate(
 
 def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport | None) -> Certificate:
     """Return the certificate with the result of the faults injected into backups, or a note that none was."""
-    tested = report.table() if report else {}
+    tested = report.table() if report else {}  # keyed by fault
     untested = [each for each in expand_faults(drill.drill.faults) if each not in tested]
     certificate = replace(certificate, faults_left_out=untested)
     if report is None:

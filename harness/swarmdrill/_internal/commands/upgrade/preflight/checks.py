@@ -74,13 +74,13 @@ class Check:
 
     @property
     def is_requested_but_unchecked(self) -> bool:
-        """Whether the user explicitly requested this check and it could not run."""
+        """Whether this check could not run although the user requested it, with --daemon-json or --api-client."""
         return self.result is CheckResult.UNKNOWN and self.id in ("daemon-json", "clients")
 
 
 def run_preflight_checks(facts: SwarmFacts, *targets: str) -> Iterator[Check]:
     """Run every check that the source of `facts` has data for. `targets` are the Docker versions to upgrade to."""
-    if facts.is_unreadable:
+    if facts.is_unreadable:  # all its backups are damaged
         return iter([replace(_check_backups(facts), source=facts.source)])
     if facts.nodes:
         results = [_check_quorum(facts), _check_same_versions(facts), _check_availability(facts)]
@@ -89,16 +89,16 @@ def run_preflight_checks(facts: SwarmFacts, *targets: str) -> Iterator[Check]:
     results += [_check_subnets(facts, targets), _check_replicas(facts)]
     if facts.backups:
         results += [_check_backups(facts), _check_certificates(facts)]
-    if not _has_task_templates(facts):
+    if not _has_task_templates(facts):  # the service definitions are incomplete
         results += [Check(name, CheckResult.UNKNOWN, _INCOMPLETE_SERVICES) for name in ("constraints", "updates")]
     else:
         results.append(_check_pinned_services(facts))
         if facts.nodes:
             results.append(_check_updates(facts))
-    if facts.docker_info is not None:
+    if facts.docker_info is not None:  # the source is a running swarm
         results += [_check_live_restore(facts.docker_info), _certificates_not_checked()]
     if targets:
-        oldest = min(targets, key=parse_version)
+        oldest = min(targets, key=parse_version)  # the version that supports the fewest options
         results += [*_check_downgrade(facts, oldest), _check_service_options(facts, oldest)]
     return (replace(each, source=facts.source) for each in results)
 
@@ -172,7 +172,7 @@ def _check_downgrade(facts: SwarmFacts, target: str) -> Iterator[Check]:
 
 
 def _check_service_options(facts: SwarmFacts, target: str) -> Check:
-    """Check that the target version supports every option in use. An engine drops unknown options when it writes."""
+    """Check that `target` knows every option in use (check id "known"). An engine drops the others when it writes."""
     version = parse_version(target)
     newer_options = [
         path for since, paths in _OPTIONS_SINCE.items() if version < parse_version(since) for path in paths

@@ -43,19 +43,19 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
     context, cluster = installer.context, installer.cluster
     # The first lab managers get the backups. Any further ones become stand-ins.
     backup_by_machine = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
-    managers = [*backup_by_machine]
+    managers = [*backup_by_machine]  # only the restored ones
     # Isolate through the provider, outside the machines, so that replacement machines are isolated too.
     network.isolate(context.drill.lab, cluster.lab)
     backup_addresses = {machine: backup.address for machine, backup in backup_by_machine.items()}
     add_routes = partial(route_backup_addresses, backup_addresses=backup_addresses)
     installer.unlock_key = swarm_copy.unlock_key
-    installer.prepare_replacement = add_routes
+    installer.prepare_replacement = add_routes  # a machine that is recreated later needs the routes too
 
-    def adapt_network() -> None:
+    def adapt_network() -> None:  # `restoring_managers` calls this while Docker is stopped
         cluster.on_each(add_routes, context.roles.all_machines)
         cluster.on_each(use_lab_data_path_address, managers)
 
-    cluster.on_each(Machine.wipe_engine, cluster.machines)
+    cluster.on_each(Machine.wipe_engine, cluster.machines)  # discards the lab's own swarm
     # Pass the data path address again, because `swarm init` overwrites what `use_lab_data_path_address` has set.
     force_options = [f"--data-path-addr={managers[0].address}"] if swarm_copy.restore_plan.forces_cluster else None
     start_managers = partial(installer.start, managers)
@@ -85,7 +85,7 @@ def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, 
     """Make the managers' IPv4 addresses from the backup reachable on a machine, also after restarts."""
     # Each manager adds its old address to its lab interface (`device`), and the others route that address to it.
     lines = [f"device=$(ip -oneline -4 address | awk '$4 ~ \"^{machine.address}/\" {{ print $2 }}')"]
-    if original := backup_addresses.get(machine):  # a restored manager, which may listen on its original address only
+    if original := backup_addresses.get(machine):  # it may listen only there, so redirect its lab address to it
         rule = f"PREROUTING -d {machine.address} -p tcp --dport {MANAGEMENT_PORT} -j DNAT --to-destination {original}"
         lines += [
             f'ip address replace {original}/32 dev "$device"',
@@ -140,7 +140,7 @@ def _join_stand_ins(cluster: Cluster, machines: Sequence[Machine], swarm_copy: S
 
 @dataclass(frozen=True)
 class AutoStartingProcedure:
-    """Wraps a procedure (`steps`), and starts and unlocks the managers afterwards, so no node stores the unlock key."""
+    """Wraps a procedure (`steps`), then starts and unlocks the managers from here, so no node needs the unlock key."""
 
     steps: UserProcedure
     installer: DockerInstaller
@@ -158,7 +158,7 @@ class AutoStartingProcedure:
         self.installer.start(cluster.managers)
         # Tasks stopped with the engines. Only the restart policy `any` without a limit is sure to bring them back.
         may_stay_down = (name for name, each in services.items() if each.running and not each.always_restarts)
-        if needing_restart := [name for name in may_stay_down if name != PROBE_SERVICE]:  # the monitor restarts it
+        if needing_restart := [name for name in may_stay_down if name != PROBE_SERVICE]:  # the monitor restarts that
             cluster.wait_ready()
             restart_services(cluster, needing_restart)
         return runs

@@ -96,7 +96,7 @@ def write_signed(result: DrillVerification, directory: Path, key: Path) -> None:
 def format_result(result: DrillVerification, reports_dir: Path) -> Iterator[str]:
     yield from _format_measurements(result)
     yield from (message("· {note}", note=note) for note in result.notes)
-    # If nothing failed, a required check that could not run is printed below, as a cause of the unknown verdict.
+    # Without findings, omit the required checks that could not run: they are among the `unknown_causes` below.
     unchecked = (each for each in result.not_checked if not each.required or result.findings)
     yield from (message("· {note}", note=line) for line in not_checked_lines(unchecked))
     for each in result.findings:

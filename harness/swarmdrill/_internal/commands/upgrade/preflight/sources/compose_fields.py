@@ -99,8 +99,8 @@ def _read_byte_size(setting: Setting) -> int:
 
 def _read_environment(environment: Setting) -> list[str]:
     """Return KEY=VALUE entries. Unset variables are not added to `unresolved_settings`: most are passwords."""
-    entries = read_options(replace(environment, unresolved_settings=set()))
-    inherited = environment.compose.variables
+    entries = read_options(replace(environment, unresolved_settings=set()))  # a throwaway set takes their names
+    inherited = environment.compose.variables  # a KEY without a value takes it from these, as in Docker
     return [f"{key}={value or inherited.get(key, '')}" for key, value in sorted(entries.items())]
 
 
