@@ -101,9 +101,9 @@ def state_owner() -> Path:
     """Return the path with which `swarmdrill setup` labels the daemons that it starts, to recognize them later."""
     state = state_directory()
     if not _is_shared_by_projects(state):
-        return project_directory()
+        return project_directory()  # a project with its own state directory has its own daemons
     if CHECKOUT is not None and state.resolve() == (CHECKOUT / STATE_DIRECTORY_NAME).resolve():
-        return CHECKOUT
+        return CHECKOUT  # even from another project, which shares the checkout's state directory
     return state.resolve()  # the same for all projects that share this directory, so they share its daemons too
 
 

@@ -86,7 +86,7 @@ echo
 
 def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = ()) -> LabHealth:
     """Read each powered-on machine's health. `deliberate_faults` and injected faults are marked as intended."""
-    powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]  # `taken`: injected
+    powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]  # `taken`: its faults
 
     def read(machine: Machine) -> MachineHealth:
         injected_faults = [_AS_MACHINE_FAULT[each] for each in machine.taken]
@@ -95,7 +95,7 @@ def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = 
             health = _read_machine_health(machine, [each.address for each in powered_on if each != machine])
         except LabBroken as problem:
             return MachineHealth(machine.name, intended_faults, unreachable=summarize_error(problem))
-        missing_image = health.missing_image if cluster.has_workload_image else ""
+        missing_image = health.missing_image if cluster.has_workload_image else ""  # only if it should be there
         return replace(health, intended=intended_faults, missing_image=missing_image)
 
     return LabHealth(tuple(cluster.on_each(read, powered_on).values()))

@@ -42,7 +42,7 @@ def case_of(item: pytest.Item) -> str:
     callspec: Any = getattr(item, "callspec", None)
     if not callspec:
         return ""
-    return without_trial(f"[{callspec.id}]", trial_of(item)).removeprefix("[").removesuffix("]")
+    return without_trial(f"[{callspec.id}]", trial_of(item)).removeprefix("[").removesuffix("]")  # as in a node id
 
 
 def trial_of(item: pytest.Item) -> int | None:
@@ -126,7 +126,7 @@ def prefer_other_plugins_fixtures(item: pytest.Item) -> None:
     if not clashing:
         return
     for name in clashing:
-        definitions[name] = sorted(definitions[name], key=_is_ours, reverse=True)  # ours first
+        definitions[name] = sorted(definitions[name], key=_is_ours, reverse=True)  # ours first, so another's is used
     still_ours = {name for name, fixtures in definitions.items() if fixtures and _is_ours(fixtures[-1])}
     our_dependencies = still_ours - set(fixture_info.initialnames)  # `initialnames` are those that the test requests
     fixture_info.names_closure[:] = [name for name in fixture_info.names_closure if name not in our_dependencies]
@@ -162,7 +162,7 @@ def settings_for(item: pytest.Item, settings: Settings) -> Settings:
 def engines_of(item: pytest.Item, settings: Settings) -> tuple[str, ...]:
     """Return the initial Docker version, then any that the scenario switches to. Raises UsageProblem if unknown."""
     initial = settings_for(item, settings).engine
-    for shape in reversed(_shapes_of(item)):
+    for shape in reversed(_shapes_of(item)):  # the case's shape takes precedence
         if later_engine := shape.engine_after:
             return (initial, later_engine(settings.engine) if callable(later_engine) else later_engine)
     return (initial,)

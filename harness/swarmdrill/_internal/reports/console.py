@@ -61,7 +61,7 @@ class Console:
         use_unicode = _can_encode(stream, "✓✗…") and self._language == "en"
         self._symbols = _SYMBOLS if use_unicode else _ASCII_SYMBOLS
         self._ellipsis = "…" if use_unicode else "..."
-        self._open_steps: dict[int, events.StepStarted] = {}
+        self._open_steps: dict[int, events.StepStarted] = {}  # started and not finished, by id, outermost first
         self._current_wait: events.Waiting | None = None
         self._wait_printed_at = 0.0
         self._last_error = ""
@@ -99,7 +99,7 @@ class Console:
         # The phases around a failed one end with the same error, so print it only once.
         error = f": {self._render(event.error)}" if event.error and event.error != self._last_error else ""
         self._last_error = event.error
-        indent = "  " * self._count_enclosing_phases(event.step)
+        indent = "  " * self._count_enclosing_phases(event.step)  # `step` is the id of the enclosing step
         status_note = f" {self._render(_STATUS_NOTES[event.status])}" if event.status in _STATUS_NOTES else ""
         self._print_line(f"{indent}{symbol} {self._render(event.title)}  {event.duration:.1f} s{status_note}{error}")
 
@@ -118,7 +118,7 @@ class Console:
             self._print_line(f"{indent}  {row}")
 
     def _print_long_wait(self, event: events.Waiting) -> None:
-        if self._can_redraw or event.elapsed < PLAIN_WAIT_SECONDS:
+        if self._can_redraw or event.elapsed < PLAIN_WAIT_SECONDS:  # a status line already shows the wait
             return
         if event.at - self._wait_printed_at >= PLAIN_WAIT_SECONDS:
             self._wait_printed_at = event.at
@@ -140,7 +140,7 @@ class Console:
         inner_steps = [step for step in self._open_steps.values() if step.id > phase.id and not step.phase]
         current_step = inner_steps[-1].title if inner_steps else NO_MESSAGE
         activity = self._render(self._current_wait.message if self._current_wait else current_step)
-        indent = "  " * self._count_enclosing_phases(phase.step)
+        indent = "  " * self._count_enclosing_phases(phase.step)  # `step` is the id of the enclosing step
         text = f"{indent}  {self._render(phase.title)} {self._ellipsis} {activity}".rstrip()
         # Leave the last column free: some terminals wrap there, and the line could then not be cleared.
         self._stream.write(CLEAR_LINE + self._truncate(text, terminal_width(self._stream) - 1))

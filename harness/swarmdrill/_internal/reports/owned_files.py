@@ -59,7 +59,7 @@ def require_no_foreign_files(reports: Path, results: Path | None) -> None:
         raise _foreign_file_error(results, "--reports-dir", reports)
 
 
-def require_own_page(reports: Path) -> None:
+def require_own_page(reports: Path) -> None:  # the page is the HTML report
     _require_signature(reports / "html" / "index.html", _REPORT_TITLE, "--reports-dir", reports)
 
 
@@ -123,12 +123,12 @@ def remove_test_reports(reports: Path) -> None:
     """Remove the last run's JUnit files, Allure results and page. Files of other programs stay."""
     for path in (reports / "junit").glob("*.xml"):
         signature = _JUNIT_SIGNATURE.search(_read_head(path))
-        # Only the files of a merge have a shard number.
+        # Remove only a merge's files (with a shard number) and a drill's own, not a copy under another name.
         if signature and (signature["shard"] or path.name == "scenarios.xml"):
             path.unlink()
     results = reports / "allure-results"
     if _is_own_results_dir(results):
-        for path in existing_results(results):
+        for path in existing_results(results):  # keeps the `SESSION_FILES`, whose categories mark the directory as ours
             path.unlink()
     page = reports / "html" / "index.html"
     if _REPORT_TITLE.search(_read_head(page)):

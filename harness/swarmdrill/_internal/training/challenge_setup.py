@@ -162,7 +162,7 @@ def _run_script(
 
     def run_on(machine: Machine) -> CommandResult | None:
         variables = {"NODE": machine.name, "ADDRESS": machine.address, **manager_variables, **extra_variables}
-        if "EXPIRED_CERTIFICATE" in script.run:
+        if "EXPIRED_CERTIFICATE" in script.run:  # generated only for a script that mentions it
             variables["EXPIRED_CERTIFICATE"] = setup_actions.make_expired_certificate(cluster.managers[0], machine)
         assignments = " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items())
         # Enforce the timeout on the machine, so that a slow script is never mistaken for an unreachable machine.

@@ -46,7 +46,7 @@ _COMMAND_BY_FACT = {
     "validation_error": f'echo $([ -n "$pid" ] && [ -s {DAEMON_FILE} ] && dockerd --validate 2>&1 | '
     "sed -n 's/^unable to configure[^:]*: //p')",
     "raft_event": f"echo $(tac {ENGINE_LOG} | grep -m 1 -oE 'newRaft|(elected|changed|lost) leader')",  # the latest
-    "now": "date +%%s",
+    "now": "date +%%s",  # %% is a literal % in the template
     "certificate": f"cat {SWARM_DIR}/{identity.CERTIFICATE_FILE} 2>/dev/null || true",
 }
 _FACTS_SCRIPT = "\n".join(["", *_COMMAND_BY_FACT.values(), ""])
@@ -100,7 +100,7 @@ def read_node_facts(machines: Sequence[Machine], machine: Machine) -> NodeFacts:
     """Read the facts of `machine`, and probe the gossip port of all `machines` from it. Raises LabBroken."""
     script = _FACTS_SCRIPT % " ".join(each.address for each in machines)
     result = machine.run(script, why=message("check the node's Docker service, certificate and connectivity"))
-    lines = result.stdout.split("\n", maxsplit=len(_COMMAND_BY_FACT) - 1)
+    lines = result.stdout.split("\n", maxsplit=len(_COMMAND_BY_FACT) - 1)  # the certificate takes all the rest
     output = dict(zip(_COMMAND_BY_FACT, lines, strict=True))
     try:
         certificate = identity.read_identity(output["certificate"].encode())

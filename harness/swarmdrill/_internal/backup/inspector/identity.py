@@ -20,7 +20,7 @@ WORKER_ROLE = "worker"
 _ROLES = {"swarm-manager": "manager", "swarm-worker": WORKER_ROLE}
 # The errors that cryptography and json raise for malformed input.
 PARSE_ERRORS = (ValueError, TypeError, RecursionError, UnsupportedAlgorithm, x509.InvalidVersion)
-# PEM headers except Proc-Type and DEK-Info, which must stay: engines up to 18.06 encrypt keys as OpenSSL does.
+# The PEM headers to strip. Proc-Type and DEK-Info must stay: engines up to 18.06 encrypt keys as OpenSSL does.
 _SWARMKIT_PEM_HEADERS = re.compile(rb"^(?!Proc-Type|DEK-Info)[\w-]+: [^\n]*\n", re.MULTILINE)
 
 
@@ -96,7 +96,7 @@ def _is_direct_issuer(issuer: x509.Certificate, certificate: x509.Certificate) -
 
 def key_matches_certificate(private_key: bytes, certificate: bytes, unlock_key: bytes = b"") -> bool:
     """Whether a private key matches the certificate. `unlock_key` decrypts it. Raises one of PARSE_ERRORS."""
-    pem = _SWARMKIT_PEM_HEADERS.sub(b"", private_key).replace(b"-----\n\n", b"-----\n")  # other parsers reject them
+    pem = _SWARMKIT_PEM_HEADERS.sub(b"", private_key).replace(b"-----\n\n", b"-----\n")  # only SwarmKit reads them
     derived_key = load_pem_private_key(pem, password=unlock_key or None).public_key()
     certified_key = x509.load_pem_x509_certificate(certificate).public_key()
     encoding = Encoding.DER, PublicFormat.SubjectPublicKeyInfo
@@ -128,4 +128,4 @@ def advertised_address(settings: Mapping[str, object]) -> str:
 def infer_docker_version(settings: Mapping[str, object]) -> str:
     """Infer from the settings' keys which Docker versions wrote them (moby docs/api/version-history.md)."""
     versions_by_key = {"DataPathPort": "19.03 or newer", "DefaultAddressPool": "18.09", "LocalAddr": "1.13 to 18.06"}
-    return next((versions for key, versions in versions_by_key.items() if key in settings), "")
+    return next((versions for key, versions in versions_by_key.items() if key in settings), "")  # newest key first

@@ -71,9 +71,9 @@ def _describe_error(error: Mapping[str, Any]) -> Message:
     key_path = ".".join(keys)
     if error["type"] == "extra_forbidden":
         top_level_keys = [_with_dashes(name) for name in Policy.model_fields]
-        if len(keys) > 1 and _with_dashes(keys[-1]) in top_level_keys:
+        if len(keys) > 1 and _with_dashes(keys[-1]) in top_level_keys:  # TOML put it into the table above it
             return message("{key} must come before the line [contains]", key=keys[-1])
-        if keys[-1] in Contents.model_fields:
+        if keys[-1] in Contents.model_fields:  # a key of [contains] at the top level
             return message("{key} must come after a line [contains]", key=keys[-1])
         valid_keys = top_level_keys if len(keys) == 1 else [*Contents.model_fields]
         return message("{place} is not a known key; the keys are {known:,}", place=key_path, known=valid_keys)
@@ -133,7 +133,7 @@ def _check_backup(policy: Policy, backup: Inspection, now: datetime) -> Iterator
 
 
 def _check_required_objects(required: Contents, backup: Inspection) -> Iterator[Message]:
-    if backup.state is None:
+    if backup.state is None:  # the swarm's objects could not be read
         if required != Contents():
             yield message("cannot check for the required objects: its contents are unreadable")
         return

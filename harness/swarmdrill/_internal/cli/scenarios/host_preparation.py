@@ -55,7 +55,7 @@ def build_worker_options(
         raise UsageProblem(text)
     if settings.profile:
         # The hosts lack the profile file, so select its scenarios by id. This host checks that enough trials ran.
-        origin = settings.origin["profile"]
+        origin = settings.origin["profile"]  # the flag, variable or ini key that set it, for error messages
         scenario_ids = read_profile(settings.profile).scenarios
         selection = {f"--swarmdrill-scenario={each}": f"swarmdrill_scenario={origin}" for each in scenario_ids}
     remote_settings = {name: text for name, text in non_default.items() if name not in _LOCAL_ONLY_SETTINGS}
@@ -66,7 +66,7 @@ def reject_fixture_overrides(pytest_argv: Sequence[str]) -> None:
     """Raise UsageProblem if the project overrides the procedure or stack fixture, which remote hosts cannot load."""
     for argument in pytest_argv:
         name, _, file = argument.partition("=")
-        if name == "swarmdrill_conftest":
+        if name == "swarmdrill_conftest":  # `arguments` passes this ini key only if conftest.py has such overrides
             error = message("{path} defines a procedure or a stack, which remote hosts cannot use", path=file)
             raise UsageProblem(error)
 
@@ -78,13 +78,13 @@ class ReadyHost:
     host: RemoteHost
     directory: str
     lab_capacity: int
-    host_facts: Mapping[str, Any] = field(repr=False)
+    host_facts: Mapping[str, Any] = field(repr=False)  # the host's description of itself, from its readiness check
 
 
 def gateway_options(hosts: Sequence[ReadyHost]) -> Iterator[str]:
     """Yield the pytest-xdist options that connect to the hosts and start workers there."""
     for each in hosts:
-        ssh = " ".join(shell.ssh_arguments(each.host))
+        ssh = " ".join(shell.ssh_arguments(each.host))  # `--px` defines a proxy gateway; `--tx` starts workers via it
         python = f"{each.directory}/{provisioning.PYTHON}"
         yield f"--px=ssh={ssh}//id={each.host.name}//execmodel=thread//chdir={each.directory}//python={python}"
         yield f"--tx={each.lab_capacity}*popen//via={each.host.name}"

@@ -85,9 +85,9 @@ class DockerInstaller:
                 self._replace_nodes(machines, engine)
             else:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
-                # The leaderless time counts from the watch's start. If installing stopped no engine (`taken` holds a
-                # machine's injected faults) and caused no election, the outage is yet to come, so start again.
-                has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)
+                # The leaderless time counts from the watch's start, so it must not include an installation that
+                # stopped no engine and caused no election. In that case, start a new watch for the restart.
+                has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)  # `taken`: faults
                 if not has_stopped_engine and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
                 self.restart(machines)
@@ -185,7 +185,7 @@ class DockerInstaller:
             reply = autolock.unlock(machine, self.unlock_key)
             if not reply.succeeded:
                 raise ConditionNotMet(message("{machine} stays locked: {words}", machine=machine, words=reply.text))
-            if self._wait_for_gossip_port(machine) or restarts == MAX_GOSSIP_RESTARTS:
+            if self._wait_for_gossip_port(machine) or restarts == MAX_GOSSIP_RESTARTS:  # at the limit, give up
                 return
             text = message(
                 "{machine} did not start gossip after unlocking and was restarted (moby#34864)", machine=machine
@@ -214,7 +214,7 @@ class DockerInstaller:
         """Build the node image with which nodes are replaced. Raises UsageProblem if the provider cannot do that."""
         can_replace_nodes, _reason = registry.provider_of_lab(self.cluster.lab).can(ENGINE_CHANGE)
         if not can_replace_nodes:
-            why = self.stage_packages(self.cluster.machines, engine)
+            why = self.stage_packages(self.cluster.machines, engine)  # only to learn why packages are no option
             raise UsageProblem(message("Docker {name} cannot be installed on these nodes: {why}", name=engine, why=why))
         upgrade.prepare_engine_image(self.cluster, engine)
 
@@ -223,7 +223,7 @@ class DockerInstaller:
         context = self.context
         try:
             self.build_replacement_image(engine)
-        except UsageProblem as problem:  # only a rollback gets here unchecked: blame the lab, not the user's input
+        except UsageProblem as problem:  # the user's targets were checked at the start, so blame the lab for a rollback
             raise LabBroken(problem.message) from None
         paths = self._list_paths_to_preserve(machines)
         saved_files = transfer.download(machines, paths, self.cluster.lab.directory / "beside", preexisting_files={})

@@ -55,7 +55,7 @@ def run_on_hosts(hosts: Sequence[RemoteHost], action: Callable[[RemoteHost], T])
     futures = run_in_parallel(action, hosts)
     errors = [error for future in futures.values() if (error := future.exception())]
     for error in errors:
-        if not isinstance(error, LabBroken) or len(errors) == 1:  # only several LabBroken errors are combined
+        if not isinstance(error, LabBroken) or len(errors) == 1:  # a lone error, or a non-lab one
             raise error
     if errors:
         raise LabBroken(join_messages(map(str, errors)))
@@ -94,7 +94,7 @@ def _set_up_host(
         if not result.ok:
             raise shell.HostFailed(host, quoted(result.stdout.strip() or result.stderr.strip()))
     if settings.provider == "docker":
-        images.copy_to(host)
+        images.copy_to(host)  # the lab nodes' container images
     # Do the first drill's preparation now: build a box, probe the containers' privileges, compile the scenarios.
     with trace.phase("prepare {hosts:,}", hosts=[host.name]):
         _prepare_one_lab(settings, host)

@@ -57,7 +57,7 @@ class Engine:
     EngineRefused instead. Problems of the lab raise DaemonSilent (no answer from the daemon) or MachineUnreachable.
 
     There are four ways to call it:
-    - `listed` queries the API directly. It is ten times as fast as the client, so use it for polling.
+    - `listed` (like `update_service` and `create_config`) calls the API, ten times as fast as the client. Poll with it.
     - `docker` runs this host's docker client through an SSH tunnel to the engine's socket.
     - `typed` runs the machine's own docker client in a shell, as an operator would.
     - `ask` uses python-on-whales, which has keyword arguments for options.
@@ -111,7 +111,7 @@ class Engine:
         self,
         command: str,
         resource: str,
-        format_output: Callable[[Any], str],
+        format_output: Callable[[Any], str],  # turns the response's JSON into the reply's stdout
         *,
         body: Document | None = None,
         why: Message,
@@ -211,7 +211,7 @@ class Engine:
         """Run `script`, which calls `docker LINE`, in the machine's shell. The reply and errors name only `line`."""
         limit = self._scaled_timeout(timeout)
         try:
-            result = self._shell.run(script, why=why, check=False, timeout=timeout, stdin=stdin)
+            result = self._shell.run(script, why=why, check=False, timeout=timeout, stdin=stdin)  # scales `timeout`
         except CommandTimeout:
             raise DaemonSilent(self.name, line, timeout_text(limit)) from None
         return classify_reply(
@@ -259,13 +259,13 @@ class Engine:
                 command = _strip_connection_options(problem.docker_command)
                 seconds = time.monotonic() - started
                 stdout, stderr = problem.stdout or "", problem.stderr or ""
-                if not ledger.read():
+                if not ledger.read():  # no call was recorded
                     raise LabBroken(message("the docker client was not run: {stderr}", stderr=stderr.strip())) from None
                 with self._detect_lost_connection():
                     classify_reply(
                         self.name, command, problem.return_code, stdout, stderr, seconds, timeout_seconds=limit
                     ).or_raise()
-                raise
+                raise  # not normally reached: a failed call has raised one of swarmdrill's errors above
             finally:
                 self._report(ledger.read(), why)
 
@@ -280,7 +280,7 @@ class Engine:
                 os.close(self._directory_fd)
                 self._directory_fd = None
             shutil.rmtree(self._client_directory, ignore_errors=True)
-            with suppress(OSError):  # it holds another machine's directory, or never existed
+            with suppress(OSError):  # the parent still holds another machine's directory, or never existed
                 self._client_directory.parent.rmdir()
 
     def end(self) -> None:

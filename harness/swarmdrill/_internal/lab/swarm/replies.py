@@ -174,7 +174,7 @@ class Reply:
 
     def refused(self, word: str, *others: str) -> bool:
         """Whether the command failed with a message that contains `word` or one of the `others`, ignoring case."""
-        error = (self.stderr or self.stdout).lower()  # checked because a command can also fail for unrelated reasons
+        error = (self.stderr or self.stdout).lower()  # a command can also fail for unrelated reasons
         return not self.succeeded and any(each.lower() in error for each in (word, *others))
 
     def or_raise(self) -> str:
@@ -238,13 +238,13 @@ def _client_failed(command: str, exit_status: int, output: str) -> bool:
     if exit_status == BAD_USAGE_STATUS:
         return True
     if not _is_clients_own_status(command, output):
-        return False
+        return False  # the program in the container failed, not the client
     if exit_status == CRASH_STATUS:
         return True
-    is_client_side = any(each in output for each in CLIENT_SIDE_ERRORS)
+    is_client_side = any(each in output for each in CLIENT_SIDE_ERRORS)  # their "not found" is no refusal
     is_rephrased_refusal = not is_client_side and any(each in output.lower() for each in REPHRASED_REFUSALS)
     is_streamed_error = command.startswith(STREAMING_COMMANDS) and bool(output.strip())
-    return not (is_rephrased_refusal or is_leaderless_error(output) or is_streamed_error)
+    return not (is_rephrased_refusal or is_leaderless_error(output) or is_streamed_error)  # these are the daemon's
 
 
 def _is_clients_own_status(command: str, output: str) -> bool:

@@ -40,7 +40,7 @@ class MachineBackup:
 
     machine: str
     files: tuple[BackupFile, ...]
-    archive: Path | None
+    archive: Path | None  # the tarball in which swarmdrill downloaded them; None if no path existed
     preexisting_files: tuple[BackupFile, ...] = ()
 
     @property
@@ -119,7 +119,7 @@ def changed_paths(
 
 def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], excluded_paths: Sequence[str] = ()) -> None:
     """Replace a machine's files, except below `excluded_paths`, with its backup. Keeps owners, modes and times."""
-    # Remove each path that contains no excluded one. A mount point cannot be removed, so it is emptied.
+    # Remove each path, unless an excluded path is below it. A mount point cannot be removed, so it is emptied.
     for path in paths:
         if not any(PurePosixPath(each).is_relative_to(path) for each in excluded_paths):
             quoted = shlex.quote(path)
@@ -150,9 +150,9 @@ def inspect_copy(backup: MachineBackup) -> BackupContents:
         # Unpack in the lab's directory: the archives hold keys, and that directory is cleaned up even after a kill.
         TemporaryDirectory(dir=backup.archive.parent) as scratch,
     ):
-        with suppress(UsageProblem):  # raised if the backup has no state directory outside an archive
+        with suppress(UsageProblem):  # raised if no state directory is readable; `unread` skips bad archives
             states += [inspect(each, datetime.now(UTC)) for each in read_backup(backup.archive, unread=[])]
-        for path, archive in _extract_archives(backup.archive, new_paths, Path(scratch)):
+        for path, archive in _extract_archives(backup.archive, new_paths, Path(scratch)):  # the user's archives
             if damage := archives.find_archive_damage(archive):
                 truncated.append(message("{path}: {problem}", path=f"/{path}", problem=damage))
                 continue

@@ -66,7 +66,7 @@ def choose_disaster(request: DrillRequest) -> DisasterName:
     """Choose the disaster that precedes each restore: of those requested, the one that destroys the most."""
     drill = request.drill.drill
     has_data = drill.data.volumes or drill.data.binds or drill.data.queries
-    partial_losses = (*_DATA_LOSSES, *_STATE_LOSSES) if has_data else (*_STATE_LOSSES, *_DATA_LOSSES)
+    partial_losses = (*_DATA_LOSSES, *_STATE_LOSSES) if has_data else (*_STATE_LOSSES, *_DATA_LOSSES)  # worst first
     most_severe_first = (Disaster.EVERYTHING_LOST, *partial_losses, *_MINOR_LOSSES)
     requested = request.disasters or drill.disaster_names  # a custom disaster's name is not a `Disaster`
     return min(requested, key=lambda each: most_severe_first.index(each if isinstance(each, Disaster) else None))
@@ -83,7 +83,7 @@ class RestoreRunner:
     ) -> None:
         self._deployment, self._context = deployment, deployment.context
         self._destinations, self._operator, self._disaster = destinations, operator, disaster
-        self.assumptions: Sequence[Message] | None = None
+        self.assumptions: Sequence[Message] | None = None  # None until the first restore after a disaster
 
     def restore_after_disaster(
         self,
@@ -100,7 +100,7 @@ class RestoreRunner:
         self._destinations.put_back(files)
         damaged_tracker = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
-            # The helper copies the journal's last backup, so pass it a journal with the saved files. Times are unused.
+            # `prepare_machines_for_restore` copies the journal's last backup and ignores its times, so make one up.
             live_state = generations["live"].restore_point.state
             backup = TakenBackup(live_state, started_at=0, ended_at=0, machine_backups=files.keep)
             restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_tracker)
@@ -141,7 +141,7 @@ class RestoreRunner:
                 started_at = time.time()
                 steps = self._run_restore_steps()
                 restore = self._observe_restored_swarm(steps, started_at, expected, runs.ANY_BACKUP_GENERATIONS)
-        # Ignore failed steps: only the state of the swarm matters for the next test.
+        # Judge it with empty `steps`: a failed step is harmless if the swarm is fit for the next test.
         return not runs.assess_restore(replace(restore, steps=StepResults()), runs.ANY_BACKUP_GENERATIONS).problems
 
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
@@ -185,7 +185,7 @@ class RestoreRunner:
         self, steps: StepResults, started_at: float, expected: _Expectations, accepted: Collection[Generation]
     ) -> RestoreObservation:
         stable_seconds = max(self._context.drill.judge.stable_for or 0, STABLE_SECONDS)
-        baseline = replace(expected["live"].baseline, stable_seconds=stable_seconds)
+        baseline = replace(expected["live"].baseline, stable_seconds=stable_seconds)  # for the health checks only
         observer = self._create_observer_without_data(started_at)
         with trace.phase("check the restored swarm"):
             # A failed step has decided the result. The swarm is then observed only for the evidence.
@@ -203,15 +203,15 @@ class RestoreRunner:
         comparisons: dict[Generation, Checkpoint] = {}  # those of the latest poll
         observer = self._create_observer_without_data(time.time())
         unused = [first_observation]  # the first poll takes this instead of observing again
-        # The generations that are not accepted come last. They only show what was restored instead.
+        # Try the accepted generations first. The others are compared only to show what was restored instead.
         names = [name for name in dict.fromkeys([*accepted, *expected]) if name in expected]
 
         def poll() -> Answer[None]:
-            swarm = unused.pop() if unused else observer.add_details(observer.observe_basics())
+            observation = unused.pop() if unused else observer.add_details(observer.observe_basics())
             comparisons.clear()
             for name in names:
                 read_data = expected[name].tracker.create_reader(cluster)
-                with_data = replace(swarm, data=read_data(swarm))
+                with_data = replace(observation, data=read_data(observation))
                 comparisons[name] = Checkpoint(message("restore"), expected[name].baseline, with_data, _CONTENT_CHECKS)
                 problems = runs.assess_contents(comparisons, accepted).problems
                 if not problems:  # the objects and each volume match some accepted generation checked so far

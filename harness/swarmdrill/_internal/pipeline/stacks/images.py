@@ -67,7 +67,7 @@ class ImageSources:
         available = self._host_images | job_images(self.host)
         on_host = sorted(each for each in images if each not in paths and canonical_image(each) in available)
         if on_host:
-            with suppress(ClientFailed, ValueError):
+            with suppress(ClientFailed, ValueError):  # the paths of these images then stay unknown
                 names = [name_on_host(each, self.host) for each in on_host]
                 lines = self.host.docker("image", "inspect", "--format={{json .Config}}", "--", *names).splitlines()
                 paths |= dict(zip(on_host, (_volume_paths(json.loads(each)) for each in lines), strict=True))
@@ -129,7 +129,7 @@ def name_on_host(image: str, host: Host) -> str:
 def read_archived_volume_paths(archive: Path) -> dict[str, tuple[str, ...]] | None:
     """Return the VOLUME paths in a `docker save` archive by image name and id, or None if it cannot be listed."""
     with suppress(tarfile.TarError, OSError, EOFError, ValueError, LookupError, TypeError):
-        manifest, volumes = _read_archive(archive)
+        manifest, volumes = _read_archive(archive)  # `volumes` is keyed by the file name of an image's config
         paths_by_name: dict[str, tuple[str, ...]] = {}
         for entry in manifest:
             image_id = f"sha256:{Path(entry['Config']).stem}"
@@ -162,7 +162,7 @@ def _read_archive(archive: Path) -> tuple[Any, dict[str, tuple[str, ...]]]:
 def pull(images: Iterable[str], host: Host, logins: Sequence[Login], environment: Mapping[str, str]) -> dict[str, str]:
     """Pull each image on the host, and return Docker's errors by image. The user's Docker config is not changed."""
     errors = {}
-    # Turn each login's registry into an image name, so that `registry_of` normalises both in the same way.
+    # Append a dummy image name to each login's registry, so that `registry_of` spells it as it does for the images.
     login_by_registry = {registry_of(f"{each.registry.split('://')[-1]}/image"): each for each in logins}
     for image in images:
         with TemporaryDirectory() as config:

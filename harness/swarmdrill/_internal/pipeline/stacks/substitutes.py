@@ -64,7 +64,7 @@ def adapt(name: str, stack: ResolvedStack, lab: LabTraits) -> Adaptation:
         elif source is Source.ARCHIVE and "@" in image:
             service["image"] = image.partition("@")[0]
             changes.append(message("the archived image runs without a check of its digest"))
-        # Nodes that can reach the registry pull a digest themselves, and so keep the reference as written.
+        # The host supplies the image, except one that is pinned by digest if the nodes can pull it themselves.
         elif source is Source.HOST or (source is Source.REGISTRY and (lab.is_isolated or "@" not in image)):
             host_images.add(canonical_image(image))
             changes += _use_host_image(service, source)
@@ -99,7 +99,7 @@ def render(model: Mapping[str, object], root: str = "") -> str:
     for service in document["services"].values():
         if service.get("env_file"):
             service["env_file"] = [root + each for each in service["env_file"]]
-    # The long syntax is not valid in the oldest formats. "3" means the client's newest.
+    # Old formats reject the model's long syntax, so declare 3.9, or for newer keys "3": the client's newest format.
     document["version"] = "3" if any(key in json.dumps(document) for key in _NEWER_KEYS) else "3.9"
     # Every text is quoted and every other value tagged, so that no YAML version reads one as another type.
     return yaml.safe_dump(escape_dollars(document), default_style='"', sort_keys=False)
@@ -173,7 +173,7 @@ def _use_local_drivers(model: Model) -> Iterator[Message]:
     for name, volume in section(model, "volumes").items():
         if volume and needs_remote_storage(volume):
             driver = volume.get("driver", "local")
-            if driver == "local":
+            if driver == "local":  # name the remote storage in the message, such as nfs
                 driver = section(volume, "driver_opts").get("type") or "driver_opts"
             volume.update(driver="local", driver_opts={})
             yield message("volume {name}: a local volume replaces {driver}", name=name, driver=str(driver))
@@ -201,7 +201,7 @@ def _publish_in_host_mode(service: Model, lab: LabTraits) -> Iterator[Message]:
     if any(port.get("published") for port in ingress_ports):
         nodes = len(placement.eligible_nodes(service, lab.nodes) if lab.labels_known else lab.nodes)
         replicas = deploy.get("replicas", 1)
-        if 0 < nodes < replicas:
+        if 0 < nodes < replicas:  # a node can bind a host port for only one task
             deploy["replicas"] = nodes
             yield message("replicas are reduced from {old} to {new}, one per eligible node", old=replicas, new=nodes)
         if section(deploy, "update_config").get("order") == "start-first":

@@ -56,7 +56,7 @@ class TimelineSampler:
         self.timeline = ScenarioTimeline([self.start_event])
         self._title = title
         self._pollers = {each: node_status.NodePoller(each) for each in machines}
-        self._pending_actions = {each.name: SimpleQueue[EngineMoment]() for each in machines}
+        self._pending_actions = {each.name: SimpleQueue[EngineMoment]() for each in machines}  # for the next sample
         self._last_samples: dict[str, Looked] = {}
         self._powered_off: set[str] = set()
         self._lock = Lock()
@@ -115,7 +115,7 @@ class TimelineSampler:
         """Add the event to the timeline, and queue any kill, backup or restore for its machine's next sample."""
         self.timeline.add_event(event)
         powered_off = {each.name for each in self._pollers if InjectedFault.POWER in each.taken}  # `taken`: its faults
-        for name in powered_off - self._powered_off:
+        for name in powered_off - self._powered_off:  # a new power cut counts as a kill
             self._pending_actions[name].put(EngineMoment(event.at, "killed"))
         self._powered_off = powered_off
         if isinstance(event, CommandFinished) and event.machine in self._pending_actions:
@@ -125,7 +125,7 @@ class TimelineSampler:
 
     def _sample(self, machine: Machine) -> Looked:
         """Read a machine's state, with its engine events and queued actions since the previous sample."""
-        trace.EVENTS_SUPPRESSED.set(True)  # `on_each` gives each thread a context of its own
+        trace.EVENTS_SUPPRESSED.set(True)  # keeps the polling out of the trace, in this thread only
         queue = self._pending_actions[machine.name]
         actions = [queue.get() for _ in range(queue.qsize())]
         is_off = InjectedFault.POWER in machine.taken
@@ -135,7 +135,7 @@ class TimelineSampler:
         logs = {name: _summarize_log(log, status.objects[name]) for name, log in status.logs.items() if log}
         return Looked(
             at=now,
-            step=0,
+            step=0,  # no enclosing step
             machine=machine.name,
             runs=None if status.role is SwarmRole.UNREACHABLE else status.role is not SwarmRole.STOPPED,  # Docker runs
             log=logs.pop(STATE_DIR_NAME, None),  # the Raft log in the state directory; the others are in copies of it
@@ -153,7 +153,7 @@ class TimelineSampler:
             is_in_future = logged.at > now + node_status.POLL_TIMEOUT_SECONDS
             event = replace(logged, at=logged.at - (status.machine_time - now)) if is_in_future else logged
             if event.kind == "up" and event.at < self.start_event.at:
-                events.clear()  # they belong to earlier scenarios
+                events.clear()  # the events before this engine start belong to earlier scenarios
             events.append(event)
         return events
 
@@ -161,7 +161,7 @@ class TimelineSampler:
 def _is_worth_emitting(sample: Looked, previous: Looked | None, *, after_step: bool) -> bool:
     if previous is None or sample.moments:
         return True
-    # Compare only the machine's state: align the time, the moments and `after_step` (True in every fresh sample).
+    # Compare only the machine's state, so copy the other fields. A new sample has the default `after_step`, True.
     has_state_changed = sample != replace(previous, at=sample.at, moments=(), after_step=True)
     # Repeat an unchanged sample once, to show that the state still held when the step ended.
     return has_state_changed or (after_step and not previous.after_step)
@@ -183,7 +183,7 @@ def parse_engine_events(lines: Iterable[str]) -> Iterator[EngineMoment]:
         if stamp := _LOG_TIMESTAMP.search(line):
             at = datetime.fromisoformat(stamp[1]).timestamp()
         yield from (EngineMoment(at, kind) for kind, marker in _LOG_TEXT_BY_KIND.items() if marker in line)
-        log_at_start = None  # only the line of an engine's start tells where its Raft log ends
+        log_at_start = None  # set only by the line of a Raft start, which tells where the Raft log ends
         for position in elections.parse_start_positions(line):
             log_at_start = SeenLog(position.last_index, position.commit, terms=((_UNKNOWN_INDEX, position.last_term),))
         for each in elections.parse_raft_events(line):

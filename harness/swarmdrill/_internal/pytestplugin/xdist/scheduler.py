@@ -1,8 +1,8 @@
 """Assign scenarios (items) to xdist workers (`node`s) one by one, minimizing the number of labs that must boot.
 
 A scenario's shape is the kind of lab that it needs. A unit is a list of scenarios with one shape, meant for one worker.
-The first worker that takes a scenario from a unit owns the unit, but others may take from it too. A spare worker
-replaces one whose remote host was lost. In xdist, `pending` has the unassigned items and `node2pending` the assigned.
+The first worker that takes a scenario from a unit owns the unit, but others may take from it too.
+In xdist, `pending` has the unassigned items and `node2pending` the assigned.
 """
 
 from collections import defaultdict
@@ -56,7 +56,7 @@ class UnitScheduling(LoadScheduling):
     def schedule(self) -> None:
         """Start scheduling once all workers have collected, or continue after another one has joined."""
         is_first_call = self.collection is None
-        super().schedule()
+        super().schedule()  # the first call sets `collection` and `pending`, but sends nothing (`_send_tests`)
         if is_first_call and self.collection:
             self._plan_and_start(self.collection)
 
@@ -98,10 +98,10 @@ class UnitScheduling(LoadScheduling):
         return None
 
     def _send_next(self, node: WorkerController) -> bool:
-        """Send the worker its next item. Return False if it should get none."""
+        """Send the worker its next item. Return False if it should get none. Spares replace a lost host's workers."""
         regular_workers = (each for each in self.nodes if not self._is_spare(each))
         if self._is_spare(node) and not all(each.shutting_down for each in regular_workers):
-            return False  # a spare would overload its host, so it works only if no regular worker can
+            return False  # a spare is an extra worker that would overload its host, so it is the last resort
         self._regroup_pending()
         index = self._choose_next_item(node)
         if index is None:
@@ -116,9 +116,9 @@ class UnitScheduling(LoadScheduling):
         """Return the worker's next item; None if it should get none."""
         waiting_spares = self._count_waiting_spares(node) if self._is_spare(node) else 0
         if waiting_spares:
-            # Spares join one by one. Each takes the longest item first, then skips two for each spare still to come.
+            # Share the long items among spares, which join one by one: leave two items for each that is still to come.
             longest_first = sorted(self.pending, key=lambda index: -self._estimates[index].seconds)
-            reserved_count = _ITEMS_PER_WORKER * waiting_spares if self._has_started(node) else 0
+            reserved_count = _ITEMS_PER_WORKER * waiting_spares if self._has_started(node) else 0  # none at first
             return longest_first[reserved_count] if reserved_count < len(longest_first) else None
         get_backlogs = cache(self._estimate_backlogs)  # expensive: computed at most once, and only if needed
         candidates = self._items_by_preference(node)
@@ -166,7 +166,7 @@ class UnitScheduling(LoadScheduling):
             yield from reversed(self._pending_by_unit[unit])
 
     def _should_take_item(self, node: WorkerController, index: int, get_backlogs: Callable[[], _Backlogs]) -> bool:
-        """Whether `node` owns the item's unit, can own it with no extra boot, or would finish before its group does."""
+        """Whether `node` owns the item's unit, can own it with no extra boot, or would finish the item sooner."""
         has_same_shape = self._shape_by_worker.get(node) == self._estimates[index].shape
         owner = self._owner_by_unit.get(self._unit_by_item[index])
         needs_extra_boot = self._has_started(node) and not has_same_shape  # a worker's first lab must boot anyway
@@ -177,9 +177,9 @@ class UnitScheduling(LoadScheduling):
             return True
         boot_seconds = 0.0 if has_same_shape else self._boot_seconds
         finish_seconds_on_node = self._estimated_seconds([*self.node2pending[node], index]) + boot_seconds
-        return finish_seconds_on_node < group_backlog_seconds
+        return finish_seconds_on_node < group_backlog_seconds  # taking the item beats leaving it to its group
 
-    def _group_of_item(self, index: int) -> _WorkerGroup:
+    def _group_of_item(self, index: int) -> _WorkerGroup:  # the workers that can run it without booting a lab
         return self._owner_by_unit.get(self._unit_by_item[index]) or self._estimates[index].shape
 
     def _workers_by_group(self) -> dict[_WorkerGroup, tuple[WorkerController, ...]]:
@@ -203,7 +203,7 @@ class UnitScheduling(LoadScheduling):
         for group, workers in workers_by_group.items():
             if unassigned := pending_by_workers.get(workers):
                 queued = [each for node in workers for each in self.node2pending[node][1:]]  # [0] is already running
-                backlogs[group] = self._estimated_seconds(unassigned + queued) / len(workers)
+                backlogs[group] = self._estimated_seconds(unassigned + queued) / len(workers)  # assumes even sharing
         return backlogs
 
     def _estimated_seconds(self, indices: Iterable[int]) -> float:

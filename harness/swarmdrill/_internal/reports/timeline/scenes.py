@@ -48,7 +48,7 @@ class EngineRole(StrEnum):
 DOWN_ROLES = (EngineRole.STOPPED, EngineRole.CRASHED)
 _ROLE_AFTER_EVENT = {  # by the moment's kind; `_apply_engine_event` handles those that depend on more than that
     "up": EngineRole.RUNS,  # dockerd started
-    "resigned": EngineRole.RUNS,
+    "resigned": EngineRole.RUNS,  # it stopped being a manager, but dockerd still runs
     "down": EngineRole.STOPPED,
     "panic": EngineRole.CRASHED,
     "killed": EngineRole.CRASHED,
@@ -195,7 +195,7 @@ class ScenarioTimeline:
     def _apply_sample(self, before: MachineState, sample: Looked) -> MachineState:
         """Return the machine's state after a sample. Raft roles come only from engine events, not from samples."""
         role = before.engine_role
-        # A logged stop is not enough: the previous sample must not have seen the engine running either.
+        # An engine still runs briefly after it logs its stop, so it has restarted only if a sample saw it not running.
         was_seen_stopped = role is EngineRole.STOPPED and before.sample is not None and not before.sample.runs
         if sample.runs is False and role not in DOWN_ROLES:  # None would mean that the machine is unreachable
             role = EngineRole.STOPPED

@@ -79,13 +79,13 @@ class Board:
         bar = min(entries / max(newest.last_index, 1), 1.0)  # the row's `bar_fraction`
         if log.recency_key > newest.recency_key:  # only a backup can be newer than every live log
             return BoardRow(name, message("{entries} entries, ahead of all managers", entries=entries), bar)
-        if not extends_log(newest, _committed_entries(log)):
+        if not extends_log(newest, _committed_entries(log)):  # the newest log contradicts a committed entry
             return BoardRow(name, message("{entries} entries, diverged", entries=entries), bar)
         # Count from the last entry on which both logs agree, because an uncommitted tail may differ.
         agreed_indexes = [ours.index for ours, theirs in common_entries(log, newest) if ours == theirs]
         missing = newest.last_index - max(agreed_indexes, default=entries)
         is_growing = directory == STATE_DIR_NAME and status.role in ACTIVE_ROLES
-        allowed_lag = MAX_LAG_ENTRIES if is_growing else 0
+        allowed_lag = MAX_LAG_ENTRIES if is_growing else 0  # logs are read at slightly different moments
         if missing <= allowed_lag:
             return BoardRow(name, message("{entries} entries, the newest", entries=entries), bar, is_newest=True)
         return BoardRow(name, message("{entries} entries, {missing} behind", entries=entries, missing=missing), bar)
@@ -111,7 +111,7 @@ class Board:
             if log and not before.logs.get(directory):  # a log is unreadable (None) while it is being copied
                 log_text = self._log_row(now, directory, log).text
                 yield message("{directory}/ appeared: {log}", directory=directory, log=log_text)
-        if before.log and now.log and not extends_log(now.log, _committed_entries(before.log)):
+        if before.log and now.log and not extends_log(now.log, _committed_entries(before.log)):  # was replaced
             log_text = self._log_row(now, STATE_DIR_NAME, now.log).text
             yield message("{directory}/ changed: {log}", directory=STATE_DIR_NAME, log=log_text)
 

@@ -85,7 +85,7 @@ def step_errors_heading(errors: StepErrors) -> Message:
 
 
 def describe_recovery_times(certificate: Certificate) -> Iterator[Message]:
-    """Yield one line with the recovery time after each disaster that was restored. Trials give a median and a range."""
+    """Yield a single line that lists each restored disaster's recovery time; for trials, a median and a range."""
     restored = (each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES)
     if times := [_describe_recovery_time(each) for each in restored]:
         yield message("recovery time: {times:,}", times=times)
@@ -115,7 +115,7 @@ def describe_backup_outages(results: Sequence[DisasterResult]) -> Iterator[Messa
     degraded = _longest_nonzero(each.services for each in trials)
     parts = [message("no management for {time}", time=no_management.formatted)] if no_management else []
     parts += [message("no service for {time}", time=no_service.formatted)] if no_service else []
-    if degraded and degraded != no_service:
+    if degraded and degraded != no_service:  # if they are equal, it would repeat the same outage
         parts.append(message("degraded service for {time}", time=degraded.formatted))
     if parts:
         yield message("during a backup: {outages:,}", outages=parts)

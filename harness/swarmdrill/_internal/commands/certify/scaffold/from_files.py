@@ -43,7 +43,7 @@ def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping
     draft.stacks = stacks
     draft.hosts = _host_names(lab)
     if placeholders:
-        external["variables"] = placeholders
+        external["variables"] = placeholders  # `draft` holds this same dict
     for name, stack in stacks.items():
         draft.problems += checks.find_deploy_errors(name, stack)
         _add_probes(draft, stack, restorer)
@@ -63,7 +63,7 @@ class _VariableRestorer:
 
     def variable_names(self, key_path: Sequence[str | int]) -> list[str]:
         """Return the non-empty variables used at a YAML path that has all these keys, such as `services.web.ports`."""
-        # A matching use is listed under each of the keys, so it is enough to search the shortest list.
+        # The index is only for speed: a match is listed under each of its keys, so the shortest list has them all.
         candidates = min((self._uses_by_key.get(key, []) for key in key_path), key=len)
         return sorted({use.name for use in candidates if set(key_path) <= set(use.key_path)})
 
@@ -88,10 +88,10 @@ def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
     if entry.startswith("/") and is_written_relative_to_parent:  # outside the project, such as ../shared
         entry = os.path.relpath(entry)
     if need.kind == "binds":
-        entry = binds.bind_entry(entry, need.mount_target, Path())
+        entry = binds.bind_entry(entry, need.mount_target, Path())  # appends a slash to a directory
         if raw_path := _path_with_unset_variable(need, source_texts):
-            return f"{raw_path}/" if entry.endswith("/") else raw_path  # a directory's entry ends in a slash
-    return restorer.uninterpolate(entry, need.key_path[:3])  # such as ("services", NAME, "volumes")
+            return f"{raw_path}/" if entry.endswith("/") else raw_path  # keep that slash
+    return restorer.uninterpolate(entry, need.key_path[:3])  # the whole section, such as services.NAME.volumes
 
 
 def _bind_data_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, list[str]]:

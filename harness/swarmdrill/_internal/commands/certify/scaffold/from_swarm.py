@@ -46,7 +46,7 @@ def draft_from_swarm(
     }
     files_by_stack = {name: list(map(str, _find_stack_files(name, swarm, stack_files))) for name in swarm.stacks}
     stacks = dict(_resolve_stacks(files_by_stack, environment))
-    volumes = [*swarm.volumes, *_bound_volumes(stacks)]
+    volumes = [*swarm.volumes, *_bound_volumes(stacks)]  # the volumes whose data the drill checks
     sections = {
         "stacks": [_stack_entry(name, *paths) for name, paths in files_by_stack.items()],
         "lab": lab,
@@ -104,7 +104,7 @@ def _find_stack_files(stack: str, swarm: SwarmSnapshot, stack_files: Sequence[Pa
     """Return a stack's Compose file, then any overrides. If none exists, suggest the path `STACK.yaml`."""
     if len(swarm.stacks) == 1:
         with suppress(UsageProblem):
-            return stack_files or find_stack(Path())
+            return stack_files or find_stack(Path())  # the files that the user named, or those found here
     stems = (stack, f"stacks/{stack}", f"stack-{stack}", f"{stack}/compose", f"{stack}/docker-compose")
     paths = [Path(f"{stem}.{suffix}") for stem in stems for suffix in ("yaml", "yml")]
     return [next(filter(Path.exists, paths), paths[0])]

@@ -21,14 +21,14 @@ _EXCLUSION = re.compile(r"![^<=>]")  # a negated glob, such as `!*.sock`
 _VERSION = re.compile(r"v?(\d{1,9}(?:\.\d{1,9})*)(?:[-+~_].*)?")
 
 
-def all_of(results: Iterable[bool | None]) -> bool | None:
+def all_of(results: Iterable[bool | None]) -> bool | None:  # three-valued AND: False outweighs undecided
     distinct = set(results)
     if False in distinct:
         return False
     return None if None in distinct else True
 
 
-def any_of(results: Iterable[bool | None]) -> bool | None:
+def any_of(results: Iterable[bool | None]) -> bool | None:  # three-valued OR: True outweighs undecided
     distinct = set(results)
     if True in distinct:
         return True
@@ -45,7 +45,7 @@ def is_empty_range(pattern: str) -> bool:
     possible_starts = ["0.0.0"]  # for a range without a lower bound
     for bound in map(parse_version, range_bounds(pattern)):
         next_series = (*bound[:-1], bound[-1] + 1)  # `>=28.1` begins at 28.1.0, and `>28.1` at 28.2.0
-        possible_starts += [format_version((*series, 0, 0)) for series in (bound, next_series)]  # padded to be exact
+        possible_starts += [format_version((*series, 0, 0)) for series in (bound, next_series)]  # at least x.y.z
     return all(_in_range(version, pattern) is False for version in possible_starts)
 
 

@@ -85,7 +85,7 @@ class Concealer:
 
     def conceal_text(self, text: str) -> Message:
         """Return a message whose private arguments are replaced by a paraphrase or a pointer to the private log."""
-        if isinstance(text, Message):
+        if isinstance(text, Message):  # its `key` is swarmdrill's own sentence, so only arguments can be private
             return Message(text.key, {name: self._conceal_argument(each) for name, each in text.args.items()})
         return message("{text}", text=self._conceal_argument(text))
 
@@ -99,7 +99,7 @@ class Concealer:
         return value
 
     def conceal_record(self, record: T) -> T:
-        """Return a copy of nested dataclasses with each private string replaced by its HMAC. Equal ids stay equal."""
+        """Copy nested dataclasses, replacing each private string by a paraphrase or its HMAC. Equal ids stay equal."""
         return cast(T, self._conceal_field(record))
 
     def _conceal_field(self, value: Any) -> Any:
@@ -113,7 +113,7 @@ class Concealer:
             return {key if key in self._public else hmac_digest(key): self._conceal_field(value[key]) for key in value}
         if isinstance(value, tuple | list | frozenset):
             return type(value)(map(self._conceal_field, value))
-        fields = (each.name for each in dataclasses.fields(value))
+        fields = (each.name for each in dataclasses.fields(value))  # anything else must be a dataclass
         return dataclasses.replace(value, **{name: self._conceal_field(getattr(value, name)) for name in fields})
 
     def conceal_event(self, event: events.Event) -> events.Event | None:
@@ -172,4 +172,4 @@ class PrivateLog:
             self.write(event.title, event.text)
         elif isinstance(event, events.StepFinished) and event.error:
             self.write(event.title, event.error)
-        return self.concealer.conceal_event(event)
+        return self.concealer.conceal_event(event)  # what reports get instead; None drops the event

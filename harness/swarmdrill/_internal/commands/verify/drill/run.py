@@ -75,7 +75,7 @@ def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Ma
         log.write("the run stopped", "".join(traceback.format_exception(problem)))
         why = getattr(problem, "message", None) or summarize_error(problem)
         if isinstance(problem, UsageProblem):
-            outcome.bad_request = log.concealer.conceal_text(why)
+            outcome.bad_request = log.concealer.conceal_text(why)  # the other texts are concealed below
         causes = (*outcome.judgement.unknown_causes, message("the drill could not continue: {why}", why=why))
         outcome.judgement = replace(outcome.judgement, unknown_causes=causes)
     if is_interrupted:
@@ -111,7 +111,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
         step_runs = _run_restore_steps(request, roles, outcome.notes)
         outcome.restore_seconds = time.time() - restore_began
     step_findings = [*check_steps(step_runs)]
-    outcome.judgement = Judgement(step_findings)  # provisional, in case the lab fails during the checks
+    outcome.judgement = Judgement(step_findings)  # provisional: stands only if the lab fails before the end
 
     checkpoint: Checkpoint | None = None  # the final observation of the swarm; stays None if a restore step failed
     limitations: list[Message] = []  # the ways in which the lab differs from production, which may explain a failure
@@ -138,8 +138,8 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     not_covered = _list_not_checked(declared, checkpoint.observation) if checkpoint else ()
     outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *not_covered])
     # This raises LabBroken if the lab's firewall was off. Log blocked names privately: one can be a customer's domain.
-    if blocked := network.describe_blocked_connections(cluster.lab, request.stacks):
-        request.private_log.write("blocked connections", "\n".join(blocked[:-1]))  # omit the advice in the last line
+    if blocked_lines := network.describe_blocked_connections(cluster.lab, request.stacks):
+        request.private_log.write("blocked connections", "\n".join(blocked_lines[:-1]))  # the last line is advice
         outcome.notes.append(message("The lab blocked outgoing connections, which the private log lists."))
 
 
@@ -168,15 +168,15 @@ def _check_restored_swarm(observer: RealBackupObserver, stable_for: float) -> Ch
 def _find_service_limitations(observation: Observation, observer: RealBackupObserver) -> Iterator[Message]:
     """Yield the lab's limitations that stop some services from working, and so may break those that depend on them."""
     services = observation.expectations.services if observation.expectations else {}
-    if blocked_services := [name for name, each in services.items() if each.lacks]:  # `lacks`: an image, say
-        yield message("these services cannot run in the lab: {names:,}", names=blocked_services)
+    if unrunnable := [name for name, each in services.items() if each.lacks]:  # the lab lacks, say, their image
+        yield message("these services cannot run in the lab: {names:,}", names=unrunnable)
     if observer.uses_virtual_ips and not observation.has_ipvs:
         yield message("The lab's kernel has no IPVS")
 
 
 def _describe_unpinned(images: ImageSupplier) -> Iterator[Message]:
     for service, name in images.unpinned.items():
-        if service not in images.stand_ins:
+        if service not in images.stand_ins:  # a stand-in is already reported as a limitation
             yield message(
                 "{service} is tested without its pinned digest: the lab's {name} may be a different build",
                 service=service,
@@ -206,7 +206,7 @@ def _list_not_checked(declared: DeclaredData, observation: Observation) -> Itera
         yield NotChecked(message("{names:,}", names=unlisted), message("The drill does not list it under data"))
     if not any(each.max_age is not None for each in data.queries):
         yield NotChecked(message("The age of the data"), message("No query has a max_age"))
-    if others := sorted((observation.services or {}).keys() - declared.images.keys()):  # both are keyed by service
-        yield NotChecked(message("{names:,}", names=others), message("The drill's stacks do not have these services"))
+    if extra := sorted((observation.services or {}).keys() - declared.images.keys()):  # services in no stack file
+        yield NotChecked(message("{names:,}", names=extra), message("The drill's stacks do not have these services"))
     if observation.leader and (absent := list_absent_nodes(observation)):
         yield NotChecked(message("{names:,}", names=absent), message("These nodes are not ready in the restored swarm"))

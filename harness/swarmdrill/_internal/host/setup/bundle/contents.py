@@ -91,7 +91,7 @@ def verify_bundle(file: Path) -> BundleIndex:
         with zipfile.ZipFile(file) as archive:
             index = _read_index(file, archive)
             names = set(archive.namelist()) - {INDEX_FILE}
-            for name in sorted(names | set(index.files)):
+            for name in sorted(names | set(index.files)):  # the union catches both missing and unlisted files
                 is_expected = name in names and _ALLOWED_NAME.fullmatch(name)
                 if not is_expected or _member_digest(archive, name) != index.files.get(name):
                     problem = message(

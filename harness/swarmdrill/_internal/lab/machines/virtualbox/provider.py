@@ -188,7 +188,7 @@ class VirtualBox:
         }
 
     def labels(self) -> list[Label]:
-        """Return each machine's lab label. A machine still being created has none; its lab is found by directory."""
+        """Return the lab id and directory of each lab machine. One still being created has no directory: skip it."""
         labels = []
         for machine in self._client.list_machines():
             if match := LAB_MACHINE_NAME.fullmatch(machine):
@@ -198,7 +198,7 @@ class VirtualBox:
         return labels
 
     def last_words(self, lab: str) -> dict[str, str]:  # noqa: ARG002
-        """Return no output of exited machines, because their consoles are not recorded."""
+        """Return an empty dict. Other providers give exited machines' last output, but no console is recorded here."""
         return {}
 
     def remove_disks(self, lab: str, machines: Sequence[str]) -> None:
@@ -210,7 +210,7 @@ class VirtualBox:
             match = LAB_MACHINE_NAME.fullmatch(machine)
             if not match or match["lab"] != lab:
                 continue
-            # A machine that Vagrant is still creating has no directory label yet.
+            # Keep a machine that is labelled with another directory. One that Vagrant is still creating has no label.
             if directory is None or self._client.extra_data(machine, DIRECTORY_KEY) in ("", directory):
                 self._remove(machine)
 
@@ -224,4 +224,4 @@ class VirtualBox:
             match = IMPORT_NAME.fullmatch(machine)
             if match and time.time() - int(match["milliseconds"]) / 1000 > MAX_IMPORT_SECONDS:
                 self._remove(machine)
-        return []
+        return []  # nothing to report to the user

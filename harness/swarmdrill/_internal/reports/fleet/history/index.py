@@ -94,7 +94,7 @@ class RunIndex:
                 self._database.execute("DELETE FROM found WHERE path = ?", (path,))
             for path, stamp in disk_stamps.items():
                 if path not in unchanged:
-                    self._add_run(path, stamp, _read_summary(Path(path)))
+                    self._add_run(path, stamp, _read_summary(Path(path)))  # `results` fills `found` on demand
 
     def _add_run(self, path: str, stamp: str, stored: _RunSummary | StoredRun) -> None:
         run = stored.run
@@ -159,7 +159,7 @@ def _open_database(file: Path) -> sqlite3.Connection:
             return database
         database.close()
     except sqlite3.DatabaseError:
-        pass
+        pass  # a corrupt file is rebuilt below, like one of another version
     file.unlink(missing_ok=True)
     database = sqlite3.connect(file)
     database.executescript(f"{_TABLES} PRAGMA user_version = {_SCHEMA_VERSION};")
