@@ -104,12 +104,15 @@ def _accept_old_keywords(owner: type, name: str, renamed: Mapping[str, str]) -> 
 
 def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
     """Make the old members of a class work as attributes, as constructor keywords and in subclasses."""
+    # Forward each old name to its new one.
     for old_name, new_name in renamed.items():
         setattr(owner, old_name, _Alias(owner, old_name, new_name))
+    # Let a patch of a method's old name take effect under its new name too.
     for new_name in {*renamed.values()}:
         if isfunction(method := vars(owner).get(new_name)):
             old_names = [old for old, new in renamed.items() if new == new_name]
             setattr(owner, new_name, _PatchableMethod(owner, old_names, method))
+    # Accept the old field names as constructor keywords.
     if issubclass(owner, tuple):  # a NamedTuple
         _accept_old_keywords(owner, "__new__", renamed)
         _accept_old_keywords(owner, "_replace", renamed)
@@ -151,7 +154,8 @@ class _Alias:
             original = getattr_static(self._aliased_class, self._new_name, None)
             if hasattr(original, "__get__"):
                 return original.__get__(instance, accessed_class)
-        if instance is None:  # accessed on the class, which lacks any field that has no default
+        # On the class itself, a dataclass field without a default does not exist. Return this descriptor then.
+        if instance is None:
             return getattr(accessed_class, self._new_name, self)
         return getattr(instance, self._new_name)
 

@@ -131,6 +131,7 @@ class Course:
     @property
     def context(self) -> DrillContext:
         """A `DrillContext` view of this course; changes to its findings and roles are written back."""
+        # The journal shares this course's lists, so whatever a stage appends to it also appears in the course.
         journal = Journal(self.found, self.doubts, self.checkpoints, self.assumptions, self.backups)
         helpers = (self.steps, self.procedure, self.pulse, self.data)
         return DrillContext(self.order, _CourseRoles(self), *helpers, self.aside, journal, self.service, self.tasks)
@@ -185,10 +186,12 @@ def restore(course: Course, before: RestorePoint, *, state_goes_on: bool) -> Res
     """
     deployment = course.deployment
     journal = deployment.context.journal
+    # After a disaster, don't wait for failures to go away that were already reported against the backups.
     reported_keys = failure_keys_blamed_on_backups(journal) if course.struck else ()
     try:
         return run_restore(deployment, before, managers_run_newer_state=state_goes_on, reported_keys=reported_keys)
     finally:
+        # Keep the timings even if the restore raised. If there are several, the last one wins.
         for times in journal.recovery_times:
             course.way_back = _RecoveryPhases(
                 course.cast.cluster, course.pulse, times.began, times.spans, times.problems

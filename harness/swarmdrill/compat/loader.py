@@ -81,7 +81,8 @@ class ReleasedModule(ModuleType):
             raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")
         keywords = moves()["keywords"].get(f"{module.__name__.removeprefix(_PREFIX)}:{attribute}")
         value = getattr(module, attribute)
-        # pytest's monkeypatch undoes a patch by deleting the name, unless it finds that name in `__dict__`.
+        # This is not a cache: each read looks the value up again. It is stored because pytest's monkeypatch undoes a
+        # patch by deleting the name, unless it finds that name in `__dict__`.
         own_attributes[name] = with_released_keywords(value, tuple(keywords.items())) if keywords else value
         return own_attributes[name]
 
@@ -96,13 +97,15 @@ class ReleasedModule(ModuleType):
         delattr(*_locate(self, name))
 
     def __dir__(self) -> list[str]:
-        # pytest would register the hooks and fixtures that it finds here a second time.
+        # For a pytest plugin, list only `pytest_plugins` (see `exec_module`). pytest registers the hooks and fixtures
+        # of the current module, and would register them a second time if it found them here too.
         return ["pytest_plugins"] if "pytest_plugins" in vars(self) else _list_names(self)
 
 
 def _locate(released: ModuleType, name: str) -> tuple[ModuleType, str]:
     """Return the current module and attribute behind a name of an old module."""
     path = released.__name__.removeprefix(_PREFIX)
+    # A name without an entry of its own is unchanged, in the module that replaces the old one.
     current = moves()["names"].get(path, {}).get(name) or f"{moves()['modules'][path]}:{name}"
     module, _, attribute = current.partition(":")
     target = import_module(_PREFIX + module)

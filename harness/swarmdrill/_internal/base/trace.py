@@ -131,8 +131,8 @@ def titled_step(title: Message, *, is_phase: bool = False) -> Iterator[None]:
     try:
         if is_phase and (before_hook := BEFORE_PHASE.get()):
             before_hook()
-            started = time.time()
-        failures: list[Message] = []
+            started = time.time()  # the hook's time does not count
+        failures: list[Message] = []  # `fail_step` appends to this
         with _set_within_block(_step_failures, failures):
             yield
         if failures:
@@ -155,7 +155,7 @@ def titled_step(title: Message, *, is_phase: bool = False) -> Iterator[None]:
 
 def fail_step(reason: Message) -> None:
     """Mark the current step as failed, without interrupting it."""
-    _step_failures.get([]).append(as_message(reason))
+    _step_failures.get([]).append(as_message(reason))  # outside a step, this has no effect
 
 
 def expecting_refusal(error_type: type[Exception]) -> AbstractContextManager[None]:

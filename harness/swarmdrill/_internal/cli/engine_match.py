@@ -50,10 +50,10 @@ def match_engine(version: str, default: str, *, offline: bool = False) -> Engine
 
 
 def match_requested_engine(requested: str) -> EngineMatch:
-    """Return the engine that the user names. A package version (`5:29.1.3-...`) prefers Docker's build to Debian's."""
+    """Return the engine that the user names. For a Docker package (`5:29.1.3-...`), Debian's build is the fallback."""
     name = releases.resolve_version(requested)
     if not _can_fall_back_to_debian(requested):
-        return EngineMatch(name)
+        return EngineMatch(name)  # there is no choice between two builds
     docker_build = f"{name}{releases.DOCKER_BUILD_SUFFIX}"
     if reason := _why_unavailable(docker_build):
         debian_build = f"{name} ({releases.find_release(name).source})"

@@ -33,14 +33,14 @@ def hmac_digest(text: str) -> str:
 
 
 def conceal_secrets(value: Any, fields: Collection[str] = ("Env", "Data"), enclosing_field: str = "") -> Any:
-    """Replace every string below one of `fields` with its HMAC. Environment variables keep their names."""
+    """Replace every string below one of `fields` with its HMAC. Only the recursion sets `enclosing_field`."""
     if isinstance(value, Mapping):
         enclosing_by_key = {key: key if key in fields else enclosing_field for key in value}  # "" outside of `fields`
         return {key: conceal_secrets(each, fields, enclosing_by_key[key]) for key, each in value.items()}
     if isinstance(value, list | tuple):
         return [conceal_secrets(each, fields, enclosing_field) for each in value]
     if isinstance(value, str) and enclosing_field:
-        variable_name, _, _ = value.partition("=")
+        variable_name, _, _ = value.partition("=")  # an environment variable keeps its name
         return f"{variable_name}={hmac_digest(value)}" if enclosing_field == "Env" else hmac_digest(value)
     return value
 
@@ -77,7 +77,7 @@ class Checkpoint:
         rows = []
         failed_services = {each.subject for each in self.assess().failures}
         for name, old_service in sorted((self.baseline.seen.services or {}).items()):
-            if name.startswith(OWN_PREFIX):
+            if name.startswith(OWN_PREFIX):  # swarmdrill's own services
                 continue
             if services is None:
                 rows.append(BeforeAfter(name, _format_task_count(old_service), after="?", ok=None))
@@ -95,7 +95,7 @@ class Checkpoint:
         failed = {each.machine for each in self.assess().failures if each.cause not in DATA_CAUSES}
         rows = []
         for name, host in self.observation.hosts.items():
-            before = _format_node_status(self.baseline.seen, self.baseline.old_name(name))
+            before = _format_node_status(self.baseline.seen, self.baseline.old_name(name))  # it may replace a machine
             after = _format_node_status(self.observation, name)
             ok = _row_status(has_failed=name in failed or host.is_outside_swarm, is_confirmed=before == after)
             rows.append(BeforeAfter(name, before, after, ok))
@@ -131,7 +131,7 @@ def _format_node_status(observation: Observation, name: str) -> str:
 class Recording:
     """The checkpoints of one drill, and the lab's health if it was needed for attribution.
 
-    `backup_flaws` are the ids of the findings about the backup's files, before the restore was weighed against them.
+    `backup_flaws` are the ids of the findings about the backup's files, as they stood before the restore was judged.
     """
 
     checkpoints: tuple[Checkpoint, ...]

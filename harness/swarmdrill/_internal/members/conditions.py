@@ -51,7 +51,7 @@ def poll_inspected_members(via_manager: Machine, expected: Sequence[str]) -> Ans
     try:
         members = inspect_members(via_manager)
     except EngineRefused as problem:
-        return NotYet(describe_if_leaderless(via_manager, problem))
+        return NotYet(describe_if_leaderless(via_manager, problem))  # raises any other refusal
     return done_if(message("{members:,}", members=members), holds=members == tuple(expected))
 
 
@@ -94,7 +94,7 @@ def poll_worker_role(via_manager: Machine, member: Machine) -> Answer[None]:
         return NotYet(view.describe())
     why = message("check whether the node is still a manager")
     reply = member.engine.typed("info --format '{{.Swarm.ControlAvailable}}'", why=why)
-    if reply.text != "false":
+    if reply.text != "false":  # ControlAvailable is true while the engine acts as a manager
         return NotYet(message("manager status reported by {member}: {text}", member=member, text=reply.text))
     role = pki.read_certificate(member).role
     if role == WORKER_ROLE:

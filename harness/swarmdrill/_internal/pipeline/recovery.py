@@ -61,7 +61,7 @@ def wait_for_services(
 
     def poll() -> Answer[None]:
         nonlocal next_poll_at, pending_reasons
-        if time.monotonic() < next_poll_at:
+        if time.monotonic() < next_poll_at:  # within the pause, repeat the last answer
             return NotYet(join_messages(pending_reasons))
         observation = observer.observe_basics()
         if observation.services is None:
@@ -93,7 +93,7 @@ def wait_until_deployed(
         return not is_deployed(service) and is_permanent(service.error) and len(service.running) < service.wanted
 
     def has_started(name: str, service: Service) -> bool:
-        return is_deployed(service, 0 if name == PROBE_SERVICE else stable_for)
+        return is_deployed(service, 0 if name == PROBE_SERVICE else stable_for)  # swarmdrill's own service is exempt
 
     def pause_after(services: Collection[Service]) -> float:
         if any(len(each.running) < each.wanted for each in services):
@@ -106,13 +106,13 @@ def wait_until_deployed(
 
 def record_baseline(observer: Observer) -> Observation:
     """Observe the swarm before any backup. Raises LabBroken if the checks do not pass even then."""
-    passing_since: float | None = None
+    passing_since: float | None = None  # when the checks first passed; the network paths get a while longer
 
     def poll() -> Answer[Observation]:
         nonlocal passing_since
         observation = observer.add_details(observer.observe_basics())
         if problems := judge_checks.assess(Baseline(observation), observation, _BASELINE_CHECKS).problems:
-            return NotYet(join_messages(problems))
+            return NotYet(join_messages(problems))  # compared with itself, only an unhealthy swarm has problems
         passing_since = passing_since or time.monotonic()
         has_waited_enough = time.monotonic() - passing_since > observer.cluster.clock.seconds(_PATH_WAIT_SECONDS)
         # An exposed port often has no listener, so a failing VIP is not worth waiting for.

@@ -105,7 +105,7 @@ class DocumentProcedure:
         started = time.monotonic()
         findings = self.replace_state_directories(cluster, backup, only=only, kind=kind)
         is_full_restore = only is None and kind is CopyKind.FAITHFUL
-        claims = RESTORE_CLAIMS if is_full_restore else ()
+        claims = RESTORE_CLAIMS if is_full_restore else ()  # a partial or deliberately wrong restore refutes none
         expected = message("every manager is restored and a leader is elected")
         with numbered_step("16"), refute_on_failure(claims, expected):
             self.steps.start(cluster)

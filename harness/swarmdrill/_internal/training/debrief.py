@@ -76,7 +76,7 @@ class GameDay:
             case GameDayEvent.TYPED:
                 command = TypedCommand(event.at, event.machine, event.text)
                 self.typed_commands = sorted([*self.typed_commands, command], key=lambda each: each.typed_at)
-            case GameDayEvent.REQUESTS:
+            case GameDayEvent.REQUESTS:  # one machine's log of the simulated users' requests
                 requests = [each for each in parse_requests(event.text) if each.at >= self.started_at]
                 self.user_requests = LoadLog({**self.user_requests.requests, event.machine: requests})
             case GameDayEvent.NOT_REPAIRED:
@@ -105,7 +105,7 @@ class GameDay:
         """Describe the impact on users and when service returned. Gaps in the measurement are reported as unknown."""
         requests = self.user_requests
         yield message("{failed} of {sent} requests failed", failed=requests.failed_count, sent=requests.sent_count)
-        gaps = requests.unmeasured_seconds(self.started_at, self.ended_at)
+        gaps = requests.unmeasured_seconds(self.started_at, self.ended_at)  # by machine
         for name, seconds in gaps.items():
             yield message("{seconds:.0f} s were not measured on {machine}", seconds=seconds, machine=name)
         if requests.failed_count:

@@ -70,12 +70,12 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
         elif not result.node_id:  # its certificate is missing or damaged
             failures += _failure_if_unusable(result, now, unlock_keys)
         elif result.node_id not in newest_by_node:
-            newest_by_node[result.node_id] = result
+            newest_by_node[result.node_id] = result  # the node's first backup
         else:
             pair = (newest_by_node[result.node_id], result)
             older, newer = sorted(pair, key=lambda files: (files.modified_at, _backup_time_upper_bound(files)))
             newest_by_node[result.node_id] = newer
-            # `older` may be a later backup that lost its newest file, which `modified_at` goes by. Report such damage.
+            # `modified_at` is the newest file's time, so a later backup that lost that file only looks older. Check it.
             if not older.is_worker and _backup_time_upper_bound(older) >= newer.modified_at.timestamp():
                 failures += _failure_if_unusable(older, now, unlock_keys)
     yield from (files for files in newest_by_node.values() if files.is_worker)

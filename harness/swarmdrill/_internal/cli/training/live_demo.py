@@ -82,14 +82,14 @@ class LiveDrill:
 
     def close(self) -> tuple[ExitStatus, str]:
         """Stop the drill if it still runs, wait until its lab is removed, and return its status and pytest's output."""
-        self._socket.shutdown(socket.SHUT_WR)
+        self._socket.shutdown(socket.SHUT_WR)  # the child takes this as a disconnect: see `_receive_step_permits`
         exit_code = self._wait_for_child()
         with self._socket, self._output as output:
             output.seek(0)
             statuses: dict[int | None, ExitStatus] = {int(each): each for each in ExitStatus}
             return statuses.get(exit_code, ExitStatus.LAB_BROKE), output.read().decode(errors="replace")
 
-    def _receive_events(self) -> None:
+    def _receive_events(self) -> None:  # runs in a thread of the presenting process
         try:
             with self._connection, suppress(EOFError, OSError, pickle.UnpicklingError):
                 while event := pickle.load(self._connection):
@@ -102,8 +102,8 @@ class LiveDrill:
             self._events.put(None)
 
     def _child_main(self, connection: socket.socket, scenario: str, settings: Settings) -> None:
-        self._socket.close()
-        os.setsid()
+        self._socket.close()  # the parent's end; while a copy is open, the child cannot notice the parent's exit
+        os.setsid()  # detach from the terminal, and start a new process group
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         for stream in (1, 2):  # stdout and stderr
             os.dup2(self._output.fileno(), stream)
@@ -156,7 +156,7 @@ class _PresenterPlugin:
             self._has_scenario_ended = True
             wait_for_presenter()
 
-    def pytest_runtest_teardown(self) -> None:
+    def pytest_runtest_teardown(self) -> None:  # also reached if the setup failed and the scenario never ran
         self._has_scenario_ended = True
 
     def _send(self, event: Event | _Paused) -> None:

@@ -61,8 +61,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     versions = options.resolve_engines(arguments, settings)
     start_version, target_versions = versions[0], versions[1:]  # the targets are --via and --to
     drill = options.load_upgrade_drill(arguments, settings)  # `drill.drill` is the parsed drill.yaml
-    arguments.publish_as_host |= drill.drill.lab.publish_as_host  # the drill file can also turn --as-host on
-    drill_settings = derive_settings(drill, arguments, engine=start_version)
+    arguments.publish_as_host |= drill.drill.lab.publish_as_host  # the drill file can also turn the option on
+    drill_settings = derive_settings(drill, arguments, engine=start_version)  # the options and the drill's `lab:`
     lab_settings = dataclasses.replace(drill_settings, engine=start_version, reuse=False, keep="never", repeat=1)
     lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
     arguments.daemon_json = lab_settings.daemon_json  # the drill file or the environment may name it
@@ -78,7 +78,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if uses_default_stack and len(swarm_size.roles) == 1:
         raise UsageProblem(message("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
 
-    if arguments.trials and not arguments.plan:
+    if arguments.trials and not arguments.plan:  # the request is valid; run it once for each seed
         argv = [*arguments.command_line, f"--lang={arguments.lang}"]
         seeds = range(arguments.seed, arguments.seed + arguments.trials)
         return trials.run(argv, swarm_size, seeds, lab_settings)
@@ -136,7 +136,7 @@ def _rehearse(
     # The pytest session's exit status matches the decision, unless something other than the upgrade failed.
     ended_normally = ending.is_complete and pytest_status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
     unknown_cause = start_error or NO_MESSAGE  # if set, it turns a GO into "unknown"
-    if ending.lab_failure:
+    if ending.lab_failure:  # takes precedence over `start_error`
         unknown_cause = message("the lab broke: {problem}", problem=ending.lab_failure)
     elif not start_error and not ended_normally:
         unknown_cause = launcher.explain_missing_result(job, settings)

@@ -30,8 +30,8 @@ def summarize_requests(
 ) -> Requests:
     """Summarize the requests between two Unix times. `required_responses` is how many nodes must answer each probe."""
     samples = _http_samples(monitor)
-    expected = _expected_samples(samples, required_responses)
-    in_period = [(target, sample) for target, sample in expected if since <= sample.at < until]
+    counted_samples = _expected_samples(samples, required_responses)
+    in_period = [(target, sample) for target, sample in counted_samples if since <= sample.at < until]
     if not in_period:
         return Requests()
     failed_targets = [target for target, sample in in_period if not sample.passed]
@@ -45,9 +45,9 @@ def summarize_requests(
         outages={name: _longest_service_outage(samples, name, since, until) for name in probes},
         late=_percentile_seconds(lag, percentile=99),  # how far behind schedule the requests were sent
         median=_percentile_seconds(latency, percentile=50),
-        slow=_percentile_seconds(latency, percentile=99),
+        slow=_percentile_seconds(latency, percentile=99),  # the latency of the slowest requests
         elsewhere=len([target for target in failed_targets if _node_of(target) not in upgraded_nodes]),
-        failures=dict(Counter(map(_probe_of, failed_targets))),
+        failures=dict(Counter(map(_probe_of, failed_targets))),  # by probe
         histogram=latency.encode().decode(),
         latest=max(each.delay_seconds for _, each in in_period),  # the greatest lag
         gap=max(_longest_gap_seconds(availability.samples_of(samples, name), since, until) for name in probes),
@@ -131,7 +131,7 @@ def longest_outage_seconds(samples: Sequence[Sample], since: float, until: float
 def find_unmonitored_targets(monitor: Monitor, until: float) -> Sequence[str]:
     """Return the targets whose samples stopped before `until`, plus "the managers" if they went unobserved."""
     last_sample_at = {name: series[-1].at if series else 0.0 for name, series in _http_samples(monitor).items()}
-    max_silence_seconds = SILENCE_SECONDS * monitor.interval_factor
+    max_silence_seconds = SILENCE_SECONDS * monitor.interval_factor  # the factor is above 1 if it samples less often
     silent = sorted(name for name, at in last_sample_at.items() if until - at > max_silence_seconds)
     watches_managers = monitor.is_running and not _has_management_blind_spot(monitor, until)
     return silent if watches_managers else [*silent, str(message("the managers"))]

@@ -86,7 +86,7 @@ def swap_backups(one: Machine, other: Machine, backup: Backup) -> None:
     with trace.step("exchange the backups of {one} and {other}", one=one, other=other):
         temporary_copy = f"{backup.directory}.aside"
         other.run(f"cp -r {backup.directory} {temporary_copy}")
-        one.send(backup.directory, other)
+        one.send(backup.directory, other)  # copies it to the same path on `other`
         other.send(temporary_copy, one)
         one.run(f"rm -r {backup.directory} && mv {temporary_copy} {backup.directory}")
         other.run(f"rm -r {temporary_copy}")

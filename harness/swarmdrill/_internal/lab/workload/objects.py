@@ -56,7 +56,7 @@ def _retry_write(
             if is_retry and any(error in problem.stderr.lower() for error in already_applied_errors):
                 return Done(None)
             is_retry = True
-            return NotYet(describe_if_leaderless(machine, problem))
+            return NotYet(describe_if_leaderless(machine, problem))  # raises any other refusal
         return Done(None)
 
     cluster.wait(what, attempt, seconds=ELECTION_SECONDS)
@@ -109,7 +109,7 @@ def unlabel_node(engine: Engine, hostname: str, key: str) -> None:
 
 
 def _update_node(engine: Engine, hostname: str, *options: str) -> None:
-    # After a restart the managers write to nodes too. `typed` repeats an update that loses this race.
+    # After a restart the managers write to nodes too. `typed` (the machine's own CLI) retries a lost race.
     line = shlex.join(["node", "update", *options, hostname])
     engine.typed(line, why=message("update node {hostname}", hostname=hostname), timeout=CALL_SECONDS).or_raise()
 
@@ -130,7 +130,7 @@ def _poll_same_configs(cluster: Cluster) -> Answer[frozenset[str]]:
         return Done(first)
     listings = []
     for name, result in by_manager.items():
-        if isinstance(result, Message):
+        if isinstance(result, Message):  # the manager refused, because it has no leader
             listings.append(result)
         else:
             listings.append(message("{machine} has {configs:,}", machine=name, configs=sorted(result)))
@@ -174,7 +174,7 @@ def _wait_listed(
     """
     kind, _, object_name = name.partition("/")
 
-    def find_problem(machine: Machine) -> Message:
+    def find_problem(machine: Machine) -> Message:  # empty once this manager is as wanted
         try:
             is_listed = object_name in list_object_names(machine.engine, kind)
             return NO_MESSAGE if is_listed == present else message("still waiting for {machine}", machine=machine)

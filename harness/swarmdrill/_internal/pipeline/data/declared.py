@@ -173,7 +173,7 @@ class DeclaredData:
         if not self._lists_data and Disaster.VOLUMES_LOST in disasters:
             yield message("A lost volume fails the drill only if data.volumes lists it.")
         listed_stores = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
-        for name in sorted(listed_stores - self._mounts_by_name.keys()):
+        for name in sorted(listed_stores - self._mounts_by_name.keys()):  # given as a path in a container
             yield message("The stacks mount nothing at {name}, so its image must declare that VOLUME.", name=name)
         # A query without `volume` is ambiguous if its service has several stores. (`min` takes the only service that
         # matches. If none or several do, `problems` reports that.)

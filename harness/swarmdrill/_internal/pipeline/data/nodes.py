@@ -67,8 +67,8 @@ class Scanner:
     def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
         """Read the stores on a machine (an anonymous volume only where its task runs). Errors go into the scans.
 
-        If `stores_to_mark` is given, even empty, first write a new marker to each "files" store that it names or that a
-        task mounts.
+        Without `stores_to_mark`, no marker is written. With it, even if empty, each "files" store that a task mounts
+        first gets a new marker, and so does each one that it names.
         """
         try:
             return [*self._scan(machine, stores_to_mark)]
@@ -199,7 +199,7 @@ def _select_stores_to_mark(users: Mapping[Store, Sequence[RunningContainer]], na
 
 def _find_owner_ids(store: Store, users: Sequence[RunningContainer]) -> list[str]:
     writer_ids = [each.id for each in users if (mount := each.mount_of(store)) and mount.writable]
-    return writer_ids or [each.id for each in users]
+    return writer_ids or [each.id for each in users]  # if no user can write, all count as owners
 
 
 def _list_task_containers(machine: Machine) -> list[RunningContainer]:
@@ -242,7 +242,7 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
     def find_other_data_locations(empty_scan: Scan) -> Iterator[str]:
         """Yield the volumes and container directories in which the owners of an empty copy do keep data."""
         for store, scan in scans:
-            # Skip the stores that drill.yaml lists itself: data is expected there, so it suggests no wrong mount.
+            # Data suggests a wrong mount only in a volume that is unlisted, or mounted `inside` a listed store.
             is_unexpected_place = store.kind == "volume" and (store.inside or not store.is_listed)
             # An anonymous volume starts with the image's files, so it counts only if a task wrote to it.
             has_data = summaries[scan.manifest].file_count and (is_written_since_start(scan) or not store.is_anonymous)
@@ -254,7 +254,7 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
     def describe(store: Store, scan: Scan) -> NodeCopy:
         if not scan.manifest:  # its files were not read
             return scan.copy
-        gets_marker = store.policy == "files" and not store.inside
+        gets_marker = store.policy == "files" and not store.inside  # `inside`: mounted within a listed store
         if store.is_anonymous and not gets_marker:  # note whether it has more than the image's own files
             return replace(scan.copy, written=is_written_since_start(scan))
         if store.policy == "files" and not summaries[scan.manifest].file_count:  # the service may write elsewhere

@@ -75,9 +75,9 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
     mounts = [*declared.mounts, *_image_volumes(declared, images)]
     excluded = declared.resolve_stores(*declared.data.exclude)
     covered = _covered_names(declared, mounts, excluded)
-    ignored = covered | excluded | _volumes_at_system_paths(declared)
+    handled = covered | excluded | _volumes_at_system_paths(declared)  # the names that need no warning
     nested = _find_nested_anonymous_volumes(mounts, covered, excluded)  # these get a more specific warning
-    uncovered = [each for each in mounts if not (each.name in ignored or each in nested or _is_system_mount(each))]
+    uncovered = [each for each in mounts if not (each.name in handled or each in nested or _is_system_mount(each))]
     named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]
     bind_paths = [each.name for each in uncovered if each.kind == "bind"]
     return UncoveredData(
@@ -145,7 +145,7 @@ def _volumes_at_system_paths(declared: DeclaredData) -> set[str]:
     for stack_name, stack in declared.stacks.items():
         for key, volume in section(stack.file.data, "volumes").items():
             if volume and is_bound_volume(volume) and why_bind_unsupported(volume["driver_opts"]["device"]):
-                names.append(f"{stack_name}_{key}")
+                names.append(f"{stack_name}_{key}")  # a bind is unsupported only if its path is a system path
     return declared.resolve_stores(*names)
 
 

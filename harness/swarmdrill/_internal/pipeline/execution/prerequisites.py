@@ -78,8 +78,8 @@ def _binds_by_entry(
         if bind.is_directory:  # `content` lists the directory itself, which is kept even if all its files are excluded
             excluded.discard(bind.path)
         content = tuple(path for path in bind.content if path not in excluded)
-        is_excluded_file = bool(bind.content) and not content  # a bind that never had content is created empty
-        if not is_excluded_file:
+        is_excluded_file = bool(bind.content) and not content  # a file bind whose only file is excluded
+        if not is_excluded_file:  # a bind that never had content is kept, and created empty
             binds[entry] = replace(bind, content=content)
     return binds
 
@@ -137,7 +137,7 @@ def load_images_and_volumes(
     """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one."""
     images_on_host = {image for stack in stacks.values() for image in stack.adaptation.host_images}
     archive_by_image = {image: _export_image(image, cluster.lab, drill.drill) for image in sorted(images_on_host)}
-    image_by_archive = {file: image for image, file in archive_by_image.items() if file}
+    image_by_archive = {file: image for image, file in archive_by_image.items() if file}  # no file: nodes pull it
     image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # user's archives: name unknown
     why = message("load the stack's images")
     # A stand-in is a service that runs the lab's built-in image in place of its own.

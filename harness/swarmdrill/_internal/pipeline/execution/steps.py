@@ -63,7 +63,7 @@ class StepRunner:
     ) -> tuple[StepRun, ...]:
         """Run a phase's steps on the machines in `roles`. A machine on which a step fails skips the remaining steps.
 
-        A failing step raises nothing. `only_machines` limits the steps to some machines; skips then get no remark.
+        A failing step raises nothing. A step left without machines gets a remark, unless `only_machines` limits them.
         """
         first_new_index = len(self.runs)
         failed_machines: set[str] = set()
@@ -136,8 +136,8 @@ def run_shell_line(
 ) -> CommandExit:
     """Run a command as root in bash, without a terminal and with these environment variables.
 
-    The command ends when its shell exits, and background processes keep running. After `timeout` seconds (scaled),
-    it is killed with all its children. A `label` is recorded in place of the command.
+    The command ends when its shell exits, and background processes keep running. After `timeout` seconds (more on
+    a slow host), it is killed with all its children. A `label` is recorded in place of the command.
     """
     defaults = {"HOME": "/root", "USER": "root", "LOGNAME": "root", "SHELL": "/bin/bash", "LANG": "C.UTF-8"}
     exports = "\n".join(f"export {name}={shlex.quote(value)}" for name, value in {**defaults, **variables}.items())

@@ -54,7 +54,7 @@ class Activity:
 
     def triggers(self) -> dict[TriggerPoint, Trigger]:
         """Return a trigger for each point that was reached. "write" targets the largest file, not a lock or a log."""
-        points: tuple[TriggerPoint, ...] = ("service", "engine", "delete")
+        points: tuple[TriggerPoint, ...] = ("service", "engine", "delete")  # these need no machine or file
         triggers = {each: Trigger(each) for each in points if self.of_kind(each)}
         # A machine's summary has the size and `Trigger.ordinal` of its largest file, if it wrote any.
         summaries_with_file = [each for each in self.of_kind("summary") if each["ordinal"]]
@@ -125,7 +125,7 @@ def _why_still_busy(machine: Machine) -> Message:
     if machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip():  # a start or stop is pending
         return busy
     *_, summary = _read_events_and_summary(machine)
-    return busy if summary.get("survivors") else NO_MESSAGE  # the number of the backup's remaining processes
+    return busy if summary.get("survivors") else NO_MESSAGE  # `survivors` counts the backup's remaining processes
 
 
 def _read_events(machine: Machine) -> list[Mapping[str, Any]]:

@@ -582,11 +582,11 @@ def _is_text_field(key_path: _KeyPath) -> bool:
 
 def _find_empty_values(file: YamlFile) -> Iterator[_KeyPath]:
     """Yield the key path of each missing value (it would count as omitted) and blank probe check (it always passes)."""
-    for key_path, text in file.texts.items():
+    for key_path, text in file.texts.items():  # each value as it is spelled in the file
         if str(key_path[0]).startswith("x-"):
             continue
         is_probe_check = key_path[0] == "probes" and key_path[2:] in (("contains",), ("exec",))  # probes[N].KEY
-        is_blank = not (text.strip() if key_path[-1] == "exec" else text)
+        is_blank = not (text.strip() if key_path[-1] == "exec" else text)  # spaces are a valid `contains`
         if (is_probe_check and is_blank) or (not text and _is_null(file.data, key_path)):
             yield key_path
 

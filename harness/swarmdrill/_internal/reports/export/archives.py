@@ -62,10 +62,10 @@ class ScenarioEvents:
 
 
 def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[ScenarioKey]) -> Iterator[ScenarioEvents]:
-    """Yield the events of each of `scenarios`. Skip streams that `swarmdrill merge` has named after another run."""
+    """Yield the events of each of `scenarios`. A stream's name has a run id only after `swarmdrill merge`."""
     for stream in owned_files.list_streams(reports):
         if stream.suffix != ".jsonl" or owned_files.stream_run_id(stream) not in ("", run_id):
-            continue
+            continue  # not an event stream, or one of another run
         with stream.open(encoding="utf-8", errors="replace") as file:
             for lines in _split_by_scenario(file):
                 start_event = json.loads(lines[0])
@@ -145,7 +145,7 @@ def _write_archive(
         packed = _zip(contents, folder=target.stem)
         if len(packed) <= max_bytes:
             _write_atomically(packed, target)
-            return Archive(target, record, omissions)
+            return Archive(target, record, omissions)  # the first, and so the most complete, contents that fit
     problem = message("{file} was not written: it exceeds {most} bytes even without logs", file=target, most=max_bytes)
     raise UsageProblem(problem)
 

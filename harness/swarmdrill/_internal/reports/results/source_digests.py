@@ -142,7 +142,7 @@ def builtin_revisions() -> Mapping[str, int]:
 def is_edited_copy(id_: str, file: Path) -> bool:
     """Return whether `file` reuses the id of a built-in scenario for different code."""
     if file.resolve().is_relative_to(locations.scenarios_directory().resolve()):
-        return False
+        return False  # it is the built-in scenario itself
     return id_ in builtin_revisions() and file_digest(file) != current_digests()[id_]
 
 

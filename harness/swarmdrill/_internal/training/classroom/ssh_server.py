@@ -78,7 +78,7 @@ async def serve(address: str, port: int, prompt_command: Sequence[str], on_liste
         raise UsageProblem(text) from None
     try:
         on_listening(server.get_port())
-        while roster.roster_file().exists():
+        while roster.roster_file().exists():  # taking the class down removes the roster
             await asyncio.sleep(_POLL_SECONDS)
     finally:
         server.close()
@@ -86,7 +86,7 @@ async def serve(address: str, port: int, prompt_command: Sequence[str], on_liste
 
 async def _run_session(prompt_command: Sequence[str], client: "asyncssh.SSHServerProcess[bytes]") -> None:
     seat = _find_seat(client.get_extra_info("username"))
-    if seat is None or client.subsystem:
+    if seat is None or client.subsystem:  # a subsystem is a service such as SFTP
         client.exit(1)
         return
     server_fd, shell_fd = _open_channel(client)

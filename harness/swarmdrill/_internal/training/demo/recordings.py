@@ -91,7 +91,7 @@ def load_recording(name: str, scenario: str | None = None) -> RecordedRun:
     if len(matches) == 1:
         _, run = matches[0]
         return run
-    if len({label for label, _ in matches}) == 1:
+    if len({label for label, _ in matches}) == 1:  # several matches with one label, so `scenario` cannot choose
         raise UsageProblem(message("{name} contains that scenario more than once; specify one events file", name=name))
     all_labels = sorted({label for label, _ in runs})
     raise UsageProblem(message("{name}: specify one of its scenarios: {there:;}", name=name, there=all_labels))

@@ -42,15 +42,15 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
             skip_reasons[name] = why
             _update_service(cluster, service, specs.spec_without_tasks)
         else:
-            _update_service(cluster, service, lambda current: specs.adapt_spec(current, resources)[0])  # the new spec
-            _spec, adaptation_notes = specs.adapt_spec(service, resources)  # what the lab's spec leaves out
+            _update_service(cluster, service, lambda current: specs.adapt_spec(current, resources)[0])  # only the spec
+            _spec, adaptation_notes = specs.adapt_spec(service, resources)  # again, only for the notes
             for note in adaptation_notes:
                 services_by_note[note].append(name)
     if startup_errors := _wait_for_startup(cluster, services.keys() - skip_reasons.keys()):
         # Rule out an overloaded or broken lab before these services are given up.
         has_timed_out = TIMEOUT_WITHOUT_ERROR in startup_errors.values()
         require_healthy_lab(cluster, reasons=[timeout_finding(TIMEOUT_WITHOUT_ERROR)] if has_timed_out else ())
-    for name in startup_errors:
+    for name in startup_errors:  # keep the services that failed to start, but without tasks
         _update_service(cluster, services[name], specs.spec_without_tasks)
     problems = startup_errors | skip_reasons
     not_running = [message("{service} did not run: {why}", service=name, why=why) for name, why in problems.items()]
@@ -78,7 +78,7 @@ def _list_services(cluster: Cluster, **filters: str) -> dict[str, Document]:
 
 
 def _update_service(cluster: Cluster, service: Document, change: Callable[[Document], specs.Spec]) -> None:
-    """Update a service. The leader writes to it too, so retry a write that loses the race."""
+    """Write the spec that `change` makes of the current service. The leader writes to it too, so retry a lost race."""
 
     def write() -> Reply:
         (current,) = _list_services(cluster, id=service["ID"]).values()
@@ -116,7 +116,7 @@ def _wait_for_startup(cluster: Cluster, names: Collection[str]) -> dict[str, str
     def is_settled(name: str, service: Service) -> bool:  # not awaited, finished, or running all its tasks
         return name not in names or bool(service.completed) or len(service.running) >= max(service.wanted, 1)
 
-    with suppress(ConditionNotMet):
+    with suppress(ConditionNotMet):  # after a timeout, the last poll shows which services are pending
         wait_for_services(observer, is_settled, PROBE_WAIT_SECONDS, on_poll=last_observed.update)
     pending = sorted(name for name in names if name not in last_observed or not is_settled(name, last_observed[name]))
     errors = {name: service.error for name, service in last_observed.items()}

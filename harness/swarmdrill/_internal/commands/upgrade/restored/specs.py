@@ -64,7 +64,7 @@ def spec_without_tasks(service: Document) -> Spec:
     if "Replicated" in spec["Mode"]:
         spec["Mode"]["Replicated"]["Replicas"] = 0
     else:
-        spec["TaskTemplate"].setdefault("Placement", {})["Constraints"] = ["node.id==none"]
+        spec["TaskTemplate"].setdefault("Placement", {})["Constraints"] = ["node.id==none"]  # no node matches this
     _drop_reserved_ports(spec)
     return spec
 
@@ -74,7 +74,7 @@ def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message
     spec: Spec = deepcopy(service["Spec"])
     task = spec["TaskTemplate"]
     spec["UpdateConfig"] = dict(_UPDATE_ALL_AT_ONCE)
-    task["ForceUpdate"] = task.get("ForceUpdate", 0) + 1
+    task["ForceUpdate"] = task.get("ForceUpdate", 0) + 1  # a changed counter makes Swarm replace every task
     notes = [*_translate_placement(spec, service, lab), *_drop_unavailable(spec, lab)]
     if image_name(service) in lab.images:
         task["ContainerSpec"]["Image"] = image_name(service)
@@ -87,7 +87,7 @@ def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message
 def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> Iterator[Message]:
     """Keep constraints on labels and roles. Turn others, such as node ids, into exclusions of lab machines by name."""
     placement = spec["TaskTemplate"].setdefault("Placement", {})
-    eligible = lab.eligible_machines(service)
+    eligible = lab.eligible_machines(service)  # those whose original node was active and met all constraints
     portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL_PREFIX, ROLE))]
     allowed_by_portable = (name for name, node in lab.nodes.items() if satisfies_constraints(node, portable))
     excluded = [name for name in allowed_by_portable if name not in eligible]
@@ -111,7 +111,7 @@ def _drop_unavailable(spec: Spec, lab: LabResources) -> Iterator[Message]:
     if usable != mounts:
         task["ContainerSpec"]["Mounts"] = usable
         yield message("host paths and remote volumes")
-    networks = task.get("Networks") or spec.pop("Networks", None) or []
+    networks = task.get("Networks") or spec.pop("Networks", None) or []  # older specs have them at the top level
     task["Networks"] = [each for each in networks if each["Target"] in lab.network_ids]
     if task["Networks"] != networks:
         yield message("networks that need host interfaces or plugins")

@@ -66,7 +66,7 @@ def check_risks(
         shared = {"min_api": min_api, **node_attributes(nodes, target_version, previous_version), **config}
         return _check_source(rule_set, target_version, subjects, shared, source)
 
-    for facts in readable_sources:
+    for facts in readable_sources:  # first test each source's subjects, then daemon.json, then report the gaps
         subjects = [*swarm_subjects(facts, min_api)]
         if known_nodes and not facts.nodes:  # leave the swarm-wide rules to the source that has the nodes
             subjects = [each for each in subjects if each.kind != "swarm"]
@@ -140,7 +140,7 @@ def _check_source(
 
 def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: str) -> Iterator[Check]:
     """Yield an error for the subjects that certainly match the rule, and a warning for the others that may."""
-    in_range = matches(target, rule.versions)
+    in_range = matches(target, rule.versions)  # None if the target version is too incomplete to tell
     if in_range is False:
         return
     certain_names: list[str] = []

@@ -307,7 +307,7 @@ class Libvirt:
         running = set(self._virsh("list", "--name").splitlines())
         for domain in self._virsh("list", "--all", "--name").splitlines():
             match = machine_or_disk.fullmatch(domain)
-            if match and not match["disk_suffix"]:
+            if match and not match["disk_suffix"]:  # only a disk's name goes on after the machine's
                 if domain in running:
                     self._virsh("destroy", domain)
                 self._virsh("undefine", domain, "--managed-save", "--snapshots-metadata")
@@ -325,7 +325,7 @@ class Libvirt:
         kept_volumes = []
         if POOL in self._virsh("pool-list", "--all", "--name").split():
             with trace.phase("remove the boxes"):
-                self._ensure_pool()
+                self._ensure_pool()  # starts it, so that its volumes can be listed
                 for name in self._pool_volumes():
                     if OWN_VOLUME_PATTERN.fullmatch(name) and not is_being_uploaded(name):
                         self._virsh("vol-delete", name, "--pool", POOL)
