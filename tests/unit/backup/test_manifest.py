@@ -79,8 +79,10 @@ class TestKinds:
                 make_manifest("manager3", at="now"), OWN, CopyKind.SWAPPED, "manager3", id="another manager's state"
             ),
             pytest.param(nested(OWN, LIVE_STATE), OWN, CopyKind.NESTED, "swarm-bk/ inside an older", id="nested"),
+            # In these two rows the backup itself has changed since it was taken, and was then copied correctly.
             pytest.param(CORRUPT_WAL, CORRUPT_WAL, CopyKind.CORRUPT, f"{WAL} changed", id="corrupt"),
             pytest.param(without(OWN, WAL), without(OWN, WAL), CopyKind.CORRUPT, f"{WAL} is gone", id="file lost"),
+            # In these three the backup is intact, but the copy lacks something.
             pytest.param(without(OWN, WAL), OWN, CopyKind.INCOMPLETE, "1 of 3 files missing: raft", id="incomplete"),
             pytest.param({}, OWN, CopyKind.INCOMPLETE, "3 of 3 files missing", id="empty"),
             pytest.param(TRUNCATED_WAL, OWN, CopyKind.INCOMPLETE, f"{WAL} has 400 of 1000 bytes", id="file cut off"),
@@ -150,6 +152,7 @@ class TestPriorities:
         assert classify_restored(restored, backup_now).kind is kind
 
     def test_copy_without_certificates_is_stale_rather_than_swapped(self) -> None:
+        """Only a certificate identifies a manager. Two missing ones must not count as equal."""
         own_without_certificate = without(OWN, CERTIFICATE)
         backups = {"manager1": own_without_certificate, "manager2": without(OTHER, CERTIFICATE)}
         restored = without(LIVE_STATE, CERTIFICATE)

@@ -79,6 +79,7 @@ def test_lock_for_use_waits_for_a_removal(tmp_path: Path, monkeypatch: pytest.Mo
     file = tmp_path / "lab.lock"
     removal = ExitStack()
     removal.enter_context(locks.hold_lock(file, message("it"), LockPurpose.REMOVAL))
+    # `hold_lock` locks for use by default. The removal does not end, so the wait times out.
     with pytest.raises(LabBroken, match="timed out waiting until it is removed"), locks.hold_lock(file, message("it")):
         pass
     # This time, the removal ends during the wait.

@@ -52,6 +52,7 @@ SENTENCES = {
         message("kill the engines of {machines}", machines=(MANAGER1, MANAGER2, MANAGER3)),
         "kill the engines of manager1, manager2 and manager3",
     ),
+    # The format `,` joins a list with commas only, and `lines` with line breaks.
     "commas": (message("reboot {machines:,}", machines=[MANAGER1, MANAGER2]), "reboot manager1, manager2"),
     "lines": (message("{each:lines}", each=["a", "b"]), "a\nb"),
     "empty list": (message("left: {names:,}", names=[]), "left: none"),
@@ -59,6 +60,7 @@ SENTENCES = {
     "number": (message("{seconds:.1f} s, {times} times", seconds=1.26, times=3), "1.3 s, 3 times"),
     "path": (message("{path} is gone", path=Path("/a/b")), "/a/b is gone"),
     "braces": (message("no {{ {name}", name="{x}"), "no { {x}"),
+    # `quoted` wraps outside text, whose braces are not placeholders.
     "quoted": (quoted("Error: {x}"), "Error: {x}"),
     "nested": (
         message("wait until {what}", what=message("{machine} leads", machine=MANAGER2)),
@@ -101,6 +103,7 @@ class TestMessage:
         assert restored.args == original.args
 
     def test_arguments_keep_their_types(self) -> None:
+        """Numbers, strings and messages stay as they are. A list becomes a tuple, and a machine its name."""
         sentence = message("{a} {b} {c} {d} {e}", a=1, b=0.5, c="x", d=[MANAGER1, "y"], e=message("z"))
         assert sentence.args == {"a": 1, "b": 0.5, "c": "x", "d": ("manager1", "y"), "e": message("z")}
         assert isinstance(sentence.args["e"], Message)

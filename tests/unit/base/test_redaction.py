@@ -60,6 +60,7 @@ class TestSecrets:
                     id=f"{secret[:6]} broken at {position} by {line_break!r}",
                 )
                 for secret in (TOKEN, FIPS_TOKEN, UNLOCK_KEY)
+                # Near the start, in the middle and near the end.
                 for position in (15, 40, len(secret) - 3)
                 for line_break in ("\n", "\r\n    ", "\\n")
             ),
@@ -89,6 +90,7 @@ class TestSecrets:
         if wrap:
             encoded = wrap.join(textwrap.wrap(encoded, 64))
         assert redact(f"Data: {encoded}, more") == "Data: [base64 of a secret, redacted], more"
+        # A path consists of base64 characters too, so it may be redacted along with the secret.
         assert redact(f"/path/{encoded} more").endswith("[base64 of a secret, redacted] more")
 
     @pytest.mark.parametrize("line_break", [" ", "\n    ", "\\n"])
@@ -120,6 +122,7 @@ class TestSecrets:
         )
         cleaned = redact(text)
         assert leaked_parts(cleaned) == []
+        # Three private keys and two tokens.
         assert cleaned.count("[redacted]") == 5
         assert all(word in cleaned for word in ("first", "second", "last"))
 

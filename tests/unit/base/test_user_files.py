@@ -110,6 +110,7 @@ def test_readers_limit_the_size(write_file, kind):
         ("compose", "a: !!bool maybe", "invalid YAML"),
         ("drill", "\nname: \x1b", r"file:2: character U\+001B"),
         ("drill", "a: &a [*a]", "alias of itself"),
+        # `yes` is a boolean only in YAML 1.1.
         ("drill", DRILL + "lab: {autolock: yes}", "true or false"),
         ("hosts", '[hosts.a]\nssh = "a"\nadded = 2026-01-01', "added: there is no such field"),
         ("hosts", '[hosts.a]\nssh = "\'a"', "invalid ssh arguments"),
@@ -172,6 +173,7 @@ services:
 
 
 def test_an_empty_policy_warns(write_file, capsys):
+    # A policy with one rule gives no warning. One with only a comment does.
     policy_check.load_check(write_file("cold = true"), status_file=None)
     assert capsys.readouterr().err == ""
     policy_check.load_check(write_file("# later"), status_file=None)

@@ -27,6 +27,7 @@ def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
 def test_emulation_is_chosen_without_dev_kvm(shim: Shim) -> None:
     acceleration.KVM_DEVICE.unlink()
     result = probe_acceleration()
+    # The driver "qemu" is software emulation, in which Nehalem is a stable CPU model. `boot_seconds` is an estimate.
     assert (result.driver, result.cpu, result.boot_seconds) == ("qemu", "Nehalem", 100)
     assert result.reason == f"no {acceleration.KVM_DEVICE}"
 
@@ -97,6 +98,7 @@ def test_hanging_test_kernel_is_reported_and_killed(
     shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     shim(acceleration.QEMU, f"echo $$ > {tmp_path}/pid; echo Decompressing; exec sleep 60")
+    # The message rounds the timeout of 0.5 s to 0 s.
     assert try_booting_kernel(KERNEL, "kvm", timeout=0.5) == (
         "the test kernel hung for 0 s (last output: Decompressing)"
     )
@@ -104,6 +106,7 @@ def test_hanging_test_kernel_is_reported_and_killed(
 
 
 def test_boot_test_also_works_under_emulation(shim: Shim, tmp_path: Path) -> None:
+    # "tcg" is QEMU's emulation. The result is the problem, or "" if the kernel booted.
     assert try_booting_kernel(KERNEL, "tcg") == f"{acceleration.QEMU} is missing"
     shim(acceleration.QEMU, f'echo "$@" > {tmp_path}/arguments; echo "{PANIC}"')
     assert try_booting_kernel(KERNEL, "tcg") == ""
@@ -111,7 +114,7 @@ def test_boot_test_also_works_under_emulation(shim: Shim, tmp_path: Path) -> Non
 
 
 def test_result_is_cached_until_a_test_kernel_appears(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Setup and drills share the cache, but a box's kernel can change the result."""
+    """Setup and drills share the cache, but downloading a Vagrant box brings a kernel to test KVM with."""
     probed_kernels: list[Path | None] = []
 
     def fake_probe(kernel: Path | None) -> acceleration.Acceleration:
@@ -133,6 +136,7 @@ def test_result_is_cached_until_a_test_kernel_appears(tmp_path: Path, monkeypatc
     kernel.parent.mkdir(parents=True)
     kernel.touch()
     assert [acceleration.detect_acceleration().driver for _ in range(2)] == ["qemu", "qemu"]
+    # Four detections needed only two probes.
     assert probed_kernels == [None, kernel]
 
 

@@ -29,8 +29,10 @@ class TestUpgradePaths:
     @pytest.mark.parametrize(
         ("version", "to_newest", "from_oldest"),
         [
+            # No upgrade ends at the oldest release, so `from_oldest` goes to the next one.
             ("20.10.5", EngineChange("20.10.5", "28.5.2"), EngineChange("20.10.5", "20.10.24")),
             ("26.1.5", EngineChange("26.1.5", "28.5.2"), EngineChange("20.10.5", "26.1.5")),
+            # No upgrade starts at the newest release, so `to_newest` starts at the one before.
             ("28.5.2", EngineChange("26.1.5", "28.5.2"), EngineChange("20.10.5", "28.5.2")),
             ("29.1.3", EngineChange("28.5.2", "29.1.3"), EngineChange("20.10.5", "29.1.3")),
         ],
@@ -154,6 +156,7 @@ class TestEngineChange:
     def test_docker_is_stopped_first_and_its_log_is_kept(self, fake_cluster: FakeCluster) -> None:
         machine = FakeMachine("manager2")
         upgrade_to_28_5_2(fake_cluster, machine)
+        # The fake logs "recreate MACHINES with CHANGED_ENGINES". A changed engine is a machine and its new version.
         assert fake_cluster.calls == ["stop manager2", "disconnect", "recreate manager2 with manager2 28.5.2", "wait"]
         assert machine.log == "log of manager2"
         assert machine.taken == set(), "the new engine is subject to health checks again"
@@ -200,6 +203,7 @@ class TestIngress:
         missing = (1, "Error: No such network: ingress")
         engine.set_reply("network inspect ingress", json.dumps(network) if network else missing)
         manager = fake.machine("manager1", engine)
+        # "n1" is the id that the ingress network must have.
         has_joined, description = workload_network.wait_for_ingress_join(fake.cluster(manager), manager, "n1")
         assert has_joined is is_joined
         assert expected in description

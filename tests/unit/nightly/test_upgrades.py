@@ -188,9 +188,11 @@ def test_page_shows_every_stored_outcome(stored_records: Any) -> None:
     text = page.update_page(empty_page, stored_records)
     # The first table has a row for each pair of versions. Its columns are: from, to, decisions, upgrade method,
     # management outage, service outage, and the rollbacks that worked without a restore.
+    # The outages are the defaults of the fake `step`. The one downgrade failed, hence "0 of 1".
     assert "| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 | packages replaced | 0.0 s | 0.4 s | 0 of 1 |" in text
     assert "| 26.1.5 | 28.5.2 | ✓ GO 1 of 3, ✗ NO-GO 1 of 3, ? UNKNOWN 1 of 3 |" in text
-    # The second table has a row for each bug. Here, moby#35941 occurred in one of the three drills with an outcome.
+    # The second table has a row for each bug. Here, moby#35941 occurred in one of the three drills with an outcome
+    # (the UNKNOWN has none).
     assert "| sometimes: 1 of 3 drills across 2 version pairs | 26.1.5 to 28.5.2, leader last |" in text
     for phrase in ("not joined", "the lab broke", "without a restore failed: refused", "| not tried |"):
         assert phrase in text
@@ -219,7 +221,7 @@ def test_nightly_fails_on_an_undecided_drill_but_not_on_a_no_go(tmp_path: Path) 
 
 
 def test_three_trials_cover_every_order_of_every_pair() -> None:
-    # 12 ordered pairs of versions, each with 3 upgrade orders.
+    # Four versions give 4 * 3 ordered pairs. Each of a pair's 3 trials upgrades the nodes in another order.
     assert len({*plans.plan_standard_drills(FOUR_VERSIONS, 3)}) == 36
 
 

@@ -85,6 +85,7 @@ class TestExpecting:
         assert verdicts(events) == [(("D5",), "the stack serves", "manager1 is gone", Outcome.UNKNOWN)]
 
     def test_nested_refutation_is_recorded_once(self, events: list[Event]) -> None:
+        """The inner `expect` has already refuted D1, so the enclosing block gives no verdict on D5."""
         with pytest.raises(ClaimRefuted, match="D1 refuted"), expecting(("D5",), message("the stack serves")):
             expect(("D1",), message("x"), holds=False, observed=message("y"))
         assert [(claims, outcome) for claims, _, _, outcome in verdicts(events)] == [(("D1",), Outcome.REFUTED)]
@@ -107,6 +108,7 @@ class TestRefusalDuringAnElection:
             raise problem
 
     def test_outcome_is_unknown_if_a_leader_follows(self, events: list[Event]) -> None:
+        """The check may only have come too early, so it says nothing about the claim."""
         with pytest.raises(LabBroken, match="the check ran only once, before manager2 was elected leader"):
             self.run_scenario(message("manager2"), self.refusal)
         assert outcomes(events) == [Outcome.UNKNOWN]
@@ -119,6 +121,7 @@ class TestRefusalDuringAnElection:
     @pytest.mark.parametrize(
         "problem",
         [
+            # A wait that timed out has already allowed time for an election.
             ConditionNotMet(message("timed out: the swarm does not have a leader")),
             EngineRefused("manager1", "service ls", "Error response from daemon: This node is not a swarm manager."),
         ],
@@ -183,7 +186,7 @@ class TestRequire:
     def test_failure_raises_without_a_verdict(self, events: list[Event]) -> None:
         with pytest.raises(ConditionNotMet, match=r"^expected: the page is shown; observed: 404$"):
             require(message("the page is shown"), holds=False, observed=message("404"))
-        assert len(events) == 1
+        assert len(events) == 1  # the observation
         assert verdicts(events) == [], "no claim is concerned"
 
     def test_failure_inside_expecting_refutes_the_claim(self, events: list[Event]) -> None:
@@ -220,4 +223,5 @@ def test_verdicts_share_a_health_check_only_inside_the_block(events: list[Event]
             give_verdict()
         with pytest.raises(LabBroken, match="manager1 cannot be reached"):
             give_verdict()
+    # The first two verdicts share the first health check. The third runs the second, which fails.
     assert outcomes(events) == [Outcome.HELD, Outcome.HELD, Outcome.UNKNOWN]

@@ -131,6 +131,7 @@ class TestExpectedOutcomes:
     def test_failed_expecting_block_ends_the_scenario_even_if_refutation_is_expected(
         self, outcomes: list[Outcome]
     ) -> None:
+        """Unlike a failed `expect`, the block has stopped partway, so the scenario cannot go on."""
         for claim in (FALSE_CLAIM, VARYING_CLAIM):
             with pytest.raises(ClaimRefuted), use_judgement(Judgement()), expecting((claim,), EXPECTED):
                 raise ConditionNotMet(OBSERVED)
@@ -252,6 +253,7 @@ class TestScenarioObligations:
             scenario()
 
     def test_at_least_one_verdict_is_required(self) -> None:
+        """A scenario must give a verdict on at least one of its `claims_to_check`."""
         with (
             pytest.raises(HarnessError, match="without a verdict on D1"),
             use_judgement(Judgement(claims_to_check=(TRUE_CLAIM,))),
@@ -264,6 +266,7 @@ class TestScenarioObligations:
 
     @pytest.mark.parametrize("holds", [True, False])
     def test_verdict_on_an_undeclared_claim_is_an_error(self, outcomes: list[Outcome], *, holds: bool) -> None:
+        """A scenario may give verdicts only on its `declared_claims`."""
         with (
             pytest.raises(HarnessError, match="a verdict on E1, which"),
             use_judgement(Judgement(declared_claims=(TRUE_CLAIM,))),

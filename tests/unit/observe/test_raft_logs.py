@@ -116,6 +116,8 @@ def test_a_manager_with_another_history_is_diverged(cluster: Cluster, logs: Logs
 
 
 def test_a_leader_that_commits_nothing_is_stuck(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A write that times out shows a stuck leader. Compare the other refusals in the next two tests."""
+
     def refuse(engine: FakeEngine, *_: str) -> None:
         raise EngineRefused(engine.name, "config create", "rpc error: code = DeadlineExceeded desc = too late")
 

@@ -115,6 +115,7 @@ def test_lasting_inactive_swarm_explains_an_outage_at_any_age(error_times: Seque
     ],
 )
 def test_temporary_or_unrelated_error_is_no_bug(log_text: str) -> None:
+    """An inactive swarm counts as a bug only if the error lasts, and the engine has not restarted since."""
     bugs = find_bugs_on_manager2(log_text)
     assert bugs == []
     assert is_explained_by_docker(SERVICE_OUTAGE, bugs) is False

@@ -87,6 +87,7 @@ def test_swarm_that_matches_the_backup_passes(verdicts: list[VerdictGiven]) -> N
     """Networks with local scope are ignored."""
     local_network = ("network", {"Id": "w2", "Name": "bridge", "Scope": "local"})
     expect_restored_objects(manager_with(NODE, service(), local_network), [inspection_of(sample_backup())])
+    # The first verdict is on the inspection, and the second on the objects: the node and `web`.
     assert outcomes_of(verdicts) == [("held", "no problems found"), ("held", "2 objects")]
 
 
@@ -95,6 +96,7 @@ def test_missing_object_refutes_the_claim_that_the_scenario_names(verdicts: list
     # The scenario declares that it tests two claims of docs/claims.md. D1 says that a backup brings back the state.
     with pytest.raises(ClaimRefuted), use_judgement(Judgement(declared_claims=("D1", "R10"))):
         expect_restored_objects(manager_with(NODE), [inspection_of(sample_backup())])
+    # The passed inspection names no claim, because it alone does not prove D1. The failed comparison refutes D1.
     assert [(event.claims, str(event.outcome)) for event in verdicts] == [((), "held"), (("D1",), "refuted")]
 
 
@@ -122,21 +124,25 @@ def test_matching_one_of_several_backups_is_enough(verdicts: list[VerdictGiven])
     expect_restored_objects(
         manager_with(NODE), [inspection_of(sample_backup()), inspection_of(BackupBuilder(days=NEVER_EXPIRES))]
     )
+    # The swarm has only the node, like the second backup.
     assert outcomes_of(verdicts) == [("held", "no problems found"), ("held", "1 objects")]
 
 
 def test_fatal_finding_in_a_backup_is_reported_although_the_restore_worked(verdicts: list[VerdictGiven]) -> None:
     """The inspector calls the backup unusable, but it did restore. Such a false alarm must not go unnoticed."""
     expect_restored_objects(manager_with(NODE), [inspection_of(BackupBuilder(days=-30))])
+    # `days` counts from the builder's fixed date, 2026-12-01.
     assert outcomes_of(verdicts)[0] == ("refuted", "manager1: its certificate expired on 2026-11-01")
 
 
 def test_objects_of_locked_or_hot_backups_are_not_compared(verdicts: list[VerdictGiven]) -> None:
+    """A locked backup cannot be read. A hot one (copied while Docker ran) is skipped, even with a fatal finding."""
     for inspection in (
         inspection_of(sample_backup(locked=True)),
         replace(inspection_of(BackupBuilder(days=-30)), hot=True),
     ):
         expect_restored_objects(fake.machine("manager1"), [inspection])
+    # Each call gives only the verdict on the inspection.
     assert outcomes_of(verdicts) == [("held", "no problems found")] * 2
 
 

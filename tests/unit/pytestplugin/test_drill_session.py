@@ -117,6 +117,7 @@ def test_trials_are_tests_whose_ids_end_in_their_number(tmp_path: Path) -> None:
 
 
 def test_serial_session_stores_its_settings_and_host(serial_session: Session) -> None:
+    # The sample `broken` makes the session fail.
     assert serial_session.status == 1, serial_session.text
     (document,) = serial_session.stored_runs()
     run = document["run"]
@@ -175,6 +176,7 @@ def test_wait_time_excludes_setup_and_is_less_than_the_duration(serial_session: 
     """The scenario runs a command for 0.05 s in its setup and one for 0.2 s in its body, then sleeps for 0.1 s."""
     leader = serial_session.scenarios()["some[leader]", None]
     # `waited` is the time in commands of the body, `seconds` the whole body, and `lasted` includes the setup.
+    # The margins, 0.09 s and 0.04 s, are just below the sleep and the setup's command.
     assert 0.2 <= leader["waited"] < leader["seconds"] - 0.09
     assert leader["seconds"] < leader["lasted"] - 0.04, "the total includes a command in the setup"
     assert re.search(r"^  harness overhead \d+ % of [01] s$", serial_session.text, re.MULTILINE)
@@ -222,7 +224,9 @@ def test_trials_are_summed_up_in_one_block(repeated_session: Session) -> None:
     summary = repeated_session.text.split("swarmdrill\n")[-1]
     headings = re.findall(r"^  ✓ Restore some: (leader|follower) +3 trials, [\d.]+ s each$", summary, re.MULTILINE)
     assert len(headings) == 2
+    # The sample reports "old state" in trial 2 only. Each percentage is followed by its confidence interval.
     assert summary.count("newest state 2 of 3 (67 %, 21-94 %), old state 1 of 3 (33 %, 6-79 %)") == 2
+    # "restored" is a factor that the sample records. It has the same value in all trials of a case.
     assert summary.count("restored: always") == 2
     assert summary.count("D6 held in 3 of 3: newest state SWMTKN-[redacted]") == 2
     page = (repeated_session.reports.parent / "page.md").read_text()
@@ -304,6 +308,7 @@ def test_first_failure_is_stored_at_once_and_survives_a_kill_in_teardown(tmp_pat
     ids=["an interrupt while the session ends", "an internal error"],
 )
 def test_a_session_without_a_summary_leaves_a_checkpoint(tmp_path: Path, hook: str) -> None:
+    # Only the harmless first scenario runs, with the normal checkpoint interval. `hook` then breaks the session.
     (tmp_path / "test_short.py").write_text(KILLED_IN_THIRD_SCENARIO.replace(CHECKPOINT_ALWAYS, ""))
     (tmp_path / "trouble.py").write_text(hook)
     session = drill(tmp_path, "test_short.py::test_first", "--deselect=test_it.py", "-p", "trouble")
@@ -315,4 +320,5 @@ def test_a_session_without_a_summary_leaves_a_checkpoint(tmp_path: Path, hook: s
 def test_a_session_that_ends_removes_its_checkpoint(tmp_path: Path) -> None:
     (tmp_path / "test_killed.py").write_text(KILLED_IN_THIRD_SCENARIO)
     session = drill(tmp_path, "test_killed.py::test_first", "--deselect=test_it.py")
+    # Only the stored run is left, and no directory of checkpoints.
     assert [each.suffix for each in (session.reports / "results").iterdir()] == [".json"]

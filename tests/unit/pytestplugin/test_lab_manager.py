@@ -47,8 +47,8 @@ class TestOneLab:
         manager.close()
         assert log.calls == [
             "boot run-42-c0ffee",
-            "reset cluster1",
-            "check cluster1",
+            "reset cluster1",  # after the first scenario
+            "check cluster1",  # after the last one, which needs no reset
             "close cluster1",
             "take down run-42-c0ffee",
         ]
@@ -79,6 +79,8 @@ class TestOneLab:
 
 
 class TestKeep:
+    """`--keep` says when a lab is left running for the user: "never" (the default), "failed" or "always"."""
+
     def test_keep_failed_keeps_a_failed_lab_without_a_reset(self, log: LabCallLog) -> None:
         manager = create_lab_manager(keep="failed")
         manager.cluster()
@@ -86,6 +88,7 @@ class TestKeep:
         assert log.calls == ["boot run-42-c0ffee", "close cluster1"]
         assert log.labs[0].is_kept
         assert not log.labs[0].in_use()
+        # The next scenario gets a second lab. Nothing fails there, so it is removed.
         manager.cluster()
         manager.close()
         assert log.calls[2:] == ["boot run-42-c0ffee-2", "close cluster2", "take down run-42-c0ffee-2"]
@@ -124,6 +127,8 @@ class TestKeep:
 
 
 class TestReuse:
+    """`--reuse` borrows the running lab "default" instead of booting one."""
+
     @pytest.mark.parametrize("keep", ["never", "failed", "always"])
     @pytest.mark.parametrize("failed", [True, False])
     def test_reused_lab_is_reset_first_and_never_removed(

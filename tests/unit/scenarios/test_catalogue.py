@@ -93,6 +93,7 @@ def test_each_catalogue_problem_is_detected(checkout: Checkout) -> None:
     full_flow["docstring"] = ""
     collected = [item for item in collected if item["name"] != "hot-copies"]
     # Of the two unlisted scenarios, the second repeats the title of the first.
+    # The first is no duplicate of "full-flow": the title of a scenario without a docstring is not compared.
     collected.append({"name": "full-flow-2", "title": full_flow["title"], "docstring": "Does."})
     collected.append({"name": "another", "title": full_flow["title"], "docstring": "Does."})
     problems = find_problems(collected)
@@ -101,7 +102,7 @@ def test_each_catalogue_problem_is_detected(checkout: Checkout) -> None:
         "planted": "no docstring",
         "hot-copies": "lost",
         "scenarios/test_planted.py::test_no_scenario": "not in the catalogue",
-        "another": "the title of another",
+        "another": "the title of another",  # also unlisted, but only a name's last problem is kept
         "full-flow-2": "not in the catalogue",
     }
 

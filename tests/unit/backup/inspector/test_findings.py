@@ -47,7 +47,7 @@ Damage = Callable[[dict[str, bytes]], None]
 
 
 def inspect_files(files: dict[str, bytes], unlock_keys: Sequence[bytes] = ()) -> Inspection:
-    """Inspect a backup's files at the time at which they were written."""
+    """Inspect a backup's files at the time at which they were written: NOW, which is 2026-12-01."""
     return inspect(StateFiles("backup", files, NOW), NOW, unlock_keys=unlock_keys)
 
 
@@ -83,6 +83,7 @@ def delete_log(files: dict[str, bytes]) -> None:
 
 
 def corrupt_log(files: dict[str, bytes]) -> None:
+    """Flip a bit inside the log's records, so that a checksum fails."""
     (path,) = (each for each in files if each.startswith(WAL))
     files[path] = flip_bit(files[path], offset=200)
 
@@ -185,7 +186,8 @@ def truncate_log(missing_bytes: int) -> Damage:
             "tasks.db is damaged: it has only 9000 of 16384 bytes",
             id="truncated task store",
         ),
-        # The first meta page has a wrong checksum, and the second is cut off.
+        # A bbolt database starts with two meta pages of 4096 bytes. The first has the transaction id 10, zeroed here.
+        # So its checksum is wrong, and the second page is cut off.
         pytest.param(
             overwrite_file("worker/tasks.db", bolt_database().replace((10).to_bytes(8, "little"), bytes(8))[:4096]),
             "worker/tasks.db is damaged: it is not a database",
@@ -237,6 +239,7 @@ def test_torn_record_is_fatal_only_in_a_cold_copy(hot: bool, weight: Weight, exp
     # A .tmp segment marks a hot copy, one taken while Docker was running.
     files = builder.build_files() | ({f"{WAL}/0.tmp": b""} if hot else {})
     (path,) = (each for each in files if each.endswith(".wal"))
+    # The longest record is the service with its 3000-byte name, so byte 1000 is inside it.
     longest = max(frames(files[path]), key=lambda frame: frame.size)
     files[path] = files[path][: longest.offset + 1000] + bytes(1 << 20)
     inspection = inspect_files(files)
@@ -308,6 +311,7 @@ def test_address_mismatch_is_a_warning() -> None:
 
 
 def test_premature_end_marker_is_reported_in_a_hot_copy() -> None:
+    # The .tmp segment marks a hot copy.
     files = {**BackupBuilder().build_files(), f"{WAL}/0.tmp": b""}
     zero_record_length(files)
     inspection = inspect_files(files)
@@ -315,6 +319,7 @@ def test_premature_end_marker_is_reported_in_a_hot_copy() -> None:
 
 
 def test_certificate_that_is_not_yet_valid_is_fatal() -> None:
+    # The certificate is valid from 90 days before NOW. The inspection takes place five days before that.
     inspection = inspect(StateFiles("it", BackupBuilder().build_files(), NOW), NOW - timedelta(days=95))
     assert "its certificate is not valid before 2026-09-02" in fatal_findings(inspection)
 
@@ -336,6 +341,7 @@ def test_backup_of_removed_manager_is_fatal() -> None:
 
 @pytest.mark.parametrize("committed", [1, 99], ids=["before the snapshot", "after the last entry"])
 def test_commit_index_outside_the_log_is_fatal(committed: int) -> None:
+    """The snapshot covers all three entries, so 3 is the only valid commit index."""
     builder = BackupBuilder()
     builder.snapshot(index=3, store={})
     (expected,) = fatal_findings(inspect_builder(builder, committed=committed))
@@ -369,6 +375,7 @@ def test_hot_copy_is_a_warning() -> None:
 )
 def test_damaged_segment_is_fatal_only_after_the_snapshot(segment: int, is_good: bool, finding_start: str) -> None:
     builder = BackupBuilder()
+    # `cut` starts a new segment. Segment 0 has entries 1 to 3, and segment 1 has entry 4 and the snapshot's record.
     builder.log.cut()
     builder.change(SERVICE, encode_object("s1", "web", 3))
     builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s1", "web", 3)})
@@ -383,6 +390,7 @@ def test_damaged_segment_is_fatal_only_after_the_snapshot(segment: int, is_good:
 
 def test_missing_segment_before_the_snapshot_is_a_warning() -> None:
     builder = BackupBuilder()
+    # Entries 4 to 6 each get a new segment. The snapshot covers them all, so the deleted entry 4 is not needed.
     for name in ("old", "middle", "new"):
         builder.log.cut()
         builder.change(SERVICE, encode_object("s1", name, 3))

@@ -120,6 +120,7 @@ def test_decompression_bomb_fails(megabytes: int, expected: str, verify: Verify,
 @pytest.mark.parametrize(
     ("key", "status", "expected"),
     [
+        # A well-formed key that does not fit fails the backup. A malformed or missing key is the user's mistake.
         (WRONG_UNLOCK_KEY, ExitStatus.FAILED, "unlock key"),
         (UNLOCK_KEY[:-5], ExitStatus.BAD_REQUEST, "unlock key"),
         ("", ExitStatus.BAD_REQUEST, "give its unlock key"),
@@ -183,6 +184,7 @@ def test_good_backup_is_not_modified(capsys: pytest.CaptureFixture[str], input_d
 
 
 def test_large_volume_is_reported_as_a_size_limit_not_a_failed_backup(verify: Verify, input_dir: Path) -> None:
+    """The 17 GiB file is outside the swarm's state, unlike a decompression bomb, so the backup may be good."""
     member = tarfile.TarInfo("docker/volumes/db/_data/table")
     member.size = 17 * 2**30
     archive = input_dir / "root.tar.gz"

@@ -117,6 +117,8 @@ def test_generated_drill_mirrors_the_live_swarm(request_log: Path, capsys: pytes
     identities = [(each.hostname, each.address) for each in drill.lab.nodes.values()]
     # The lab takes three of the four managers, and keeps only usable IPv4 addresses.
     assert identities == [("boss-a", "192.0.2.11"), ("boss-b", None), ("boss-c", None), ("hand", "192.0.2.21")]
+    # `prepare` creates what the stack does not: the labels of boss-b (manager2 in the lab), and the network and the
+    # secret that a service uses but that lack the stack's label.
     assert [each.run for each in drill.prepare] == [
         "docker node update --label-add=disk=ssd '--label-add=place=the cellar' manager2",
         "docker network create --driver=overlay --attachable edge",
@@ -125,6 +127,7 @@ def test_generated_drill_mirrors_the_live_swarm(request_log: Path, capsys: pytes
     ]
     backup_settings = Path("swarm-backup/backup.conf").read_text(encoding="utf-8")
     assert "\nNODES=(boss-a boss-b boss-c boss-d hand)\n" in backup_settings
+    # Only the published TCP port gets a probe.
     assert [each.http for each in drill.probes] == ["http://{node}:8080/"]
 
 
@@ -148,6 +151,7 @@ def test_unusable_context_is_rejected_with_the_reason(
 
 @pytest.mark.usefixtures("request_log")
 def test_the_stack_file_adds_bound_volumes_and_warnings(capsys: pytest.CaptureFixture[str]) -> None:
+    """`rows` is bound to a local path, so the drill covers it. `nas` needs a plugin, so it only gets a warning."""
     volumes = {"rows": {"driver_opts": {"o": "bind", "device": "/mnt/rows"}}, "nas": {"driver": "rexray"}}
     service = {"image": "db", "volumes": ["rows:/rows", "nas:/nas"]}
     Path("shop.yaml").write_text(json.dumps({"services": {"db": service}, "volumes": volumes}), encoding="utf-8")

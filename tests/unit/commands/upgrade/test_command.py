@@ -110,6 +110,7 @@ def test_packages_for_another_architecture_are_refused(
     (tmp_path / "pytest.ini").write_text("[pytest]\n")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    # The later --to overrides the one in UPGRADE.
     assert main.main([*UPGRADE, "--plan", "--to=28.1.1"]) == ExitStatus.BAD_REQUEST
     assert "is built for s390x" in capsys.readouterr().err
 

@@ -130,6 +130,7 @@ def test_a_lab_that_could_run_nothing_is_refused():
     [
         # worker1 represents w2, so the other two machines are excluded.
         pytest.param(["node.hostname == w2"], ["node.hostname!=manager1", "node.hostname!=worker2"], 1, id="host name"),
+        # Roles are the same in the lab. Excluding w2 means excluding worker1, which leaves worker2.
         pytest.param(
             ["node.role==worker", "node.id!=w2"],
             ["node.role==worker", "node.hostname!=worker1"],
@@ -138,6 +139,7 @@ def test_a_lab_that_could_run_nothing_is_refused():
         ),
         # Node labels are the same in the lab, where only worker2 has this one.
         pytest.param(["node.labels.disk==ssd"], ["node.labels.disk==ssd"], 1, id="label"),
+        # Without the constraint, all three machines are eligible.
         pytest.param(["node.platform.arch==aarch64"], [], 3, id="platform"),
     ],
 )
@@ -198,6 +200,7 @@ def test_a_supplied_image_keeps_its_command():
 @pytest.mark.parametrize(
     ("backed_up_service", "was_active", "skip_reason"),
     [
+        # By default a service always restarts, so it is meant to run even if it had no task.
         pytest.param(service(), False, "", id="always restarts"),
         pytest.param(service(RestartPolicy={"Condition": "on-failure"}), True, "", id="was running"),
         pytest.param(

@@ -132,6 +132,7 @@ def test_each_unmet_requirement_gets_its_own_kind(
         (["node.role==worker"], "constraint-here", "in the backup: w1"),
         (["node.ip!=10.0.0.0/24"], "constraint-here", "in the backup: w1"),
         (["engine.labels.zone==b", "node.platform.os==windows"], "constraint-here", "in the backup: w1"),
+        # w1 has zone=b, but the managers' engine labels are unknown. The next row rules the managers out.
         (["engine.labels.zone==a"], "constraint-here", "the original managers might"),
         (["engine.labels.zone==a", "node.role==worker"], "constraint-in-backup", "no node in the backup"),
         (["node.labels.disk==ssd", "node.role==manager"], "constraint-in-backup", "no node in the backup"),
@@ -181,8 +182,8 @@ def find_idle_reasons(
     engine.set_rows("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in tasks_with_container))
     cluster = managers({"manager1": engine})
     startup = ServiceStartup({"s1": "web"}, stand_ins, restored_node_ids=["n1"], stale_task_ids=[BACKED_UP_TASK])
-    unmet = startup.find_idle_services(cluster, cluster.managers[0])
-    return [each.kind for each in unmet.values()]
+    reason_by_service = startup.find_idle_services(cluster, cluster.managers[0])
+    return [each.kind for each in reason_by_service.values()]
 
 
 @pytest.mark.parametrize(
@@ -195,6 +196,7 @@ def find_idle_reasons(
             task("Failed", MISSING_COMMAND_ERROR), USES_STAND_IN, ["stand-in"], False, id="stand-in-lacks-the-command"
         ),
         pytest.param(task("Failed", EXIT_ERROR), USES_STAND_IN, ["stand-in"], False, id="stand-in-exits"),
+        # No error says that the task cannot start, so `verify` waits.
         pytest.param(task("Starting"), USES_STAND_IN, ["stand-in"], True, id="stand-in-never-starts"),
         pytest.param(
             task("Failed", MISSING_COMMAND_ERROR), USES_OWN_IMAGE, ["other"], False, id="own-image-lacks-the-command"
@@ -229,6 +231,7 @@ def test_task_errors_explain_the_remaining_idle_services(
     engine = FakeEngine("manager1")
     engine.set_rows("service ps", row)
     assert find_idle_reasons(engine, stand_ins) == kinds
+    # A wait until the timeout sleeps for about all of it, so half of it separates the two cases.
     has_waited = sum(fake_time.slept) > FAST_CLOCK.seconds(STARTUP_TIMEOUT_SECONDS) / 2
     assert has_waited == waits
 
@@ -249,6 +252,7 @@ def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
 
 
 def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> None:
+    """The task runs at the first poll, and has exited at every later one."""
     engine = FakeEngine("manager1")
 
     def list_tasks(_command_line: str) -> str:

@@ -71,6 +71,7 @@ class TestVerifiedLabs:
         assert ownership_problem(lab) == f"{lab.directory} has no lab plan and no lock file"
 
     def test_empty_lab_directory_is_verified(self, lab: Lab) -> None:
+        """An empty directory has nothing to lose, so it needs neither a plan nor a lock file."""
         shutil.rmtree(lab.directory)
         lab.directory.mkdir()
         lab.lock_file.unlink()
@@ -88,6 +89,7 @@ class TestLabels:
 
     @pytest.mark.parametrize("lab_id", ["xyz", "data-12345678", "data"])
     def test_arbitrary_directory_is_rejected(self, user_data: Path, lab_id: str) -> None:
+        """Its parent has no identity file, so the id does not matter."""
         assert (
             ownership.find_ownership_problem(lab_id, str(user_data))
             == f"{user_data.parent} is not a directory where swarmdrill stores labs"
@@ -196,6 +198,7 @@ class TestDeletion:
             real_remove_contents(directory_fd)
 
         monkeypatch.setattr(directories, "remove_contents", swap_then_remove)
+        # The lab's files are deleted through the open descriptor. Removing the path, now the user's data, fails.
         with pytest.raises(LabBroken, match="cannot be removed"):
             ownership.delete_lab_directory(lab.id, lab.directory)
         assert (lab.directory / "thesis.txt").exists()

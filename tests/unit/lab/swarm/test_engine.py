@@ -62,6 +62,7 @@ def test_call_uses_the_engines_socket_and_emits_an_event(
     assert event.exit_status == 0
     assert event.stdout == "--config --host node ls\n"
     assert event.stderr == ""
+    # `why` is the command's purpose, for the report.
     assert event.why == "who is there?"
     assert event.duration > 0
 
@@ -177,6 +178,7 @@ class TestClientOnTheMachine:
         self, tmp_path: Path, conflicts: int, succeeds: bool
     ) -> None:
         error = "Error response from daemon: rpc error: code = Unknown desc = update out of sequence"
+        # MAX_CONFLICT_RETRIES limits the total number of attempts, including the first.
         results = [failure(error)] * conflicts + [success("promoted")]
         engine = Engine(machine("manager1", run=lambda _: results.pop(0)).shell, tmp_path, "docker")
         assert engine.typed("node promote worker1").succeeded is succeeds

@@ -149,6 +149,8 @@ def test_scenarios_of_one_shape_go_to_one_worker(tmp_path: Path) -> None:
     for worker, name in re.findall(r"^ran (\S+) (\S+)$", text, re.MULTILINE):
         tests_by_worker[worker].append(name)
     assert len(tests_by_worker) == 2, text
+    # One worker starts with the long scenario. The other starts with the unit that needs five managers, and may
+    # then take over other scenarios, so only the start of each list is certain.
     (five_manager_tests,) = (names for names in tests_by_worker.values() if "test_shaped_long" not in names)
     (other_tests,) = (names for names in tests_by_worker.values() if "test_shaped_long" in names)
     assert five_manager_tests[:2] == ["test_shaped[2]", "test_shaped[4]"], text
@@ -197,6 +199,7 @@ def test_failed_image_build_does_not_stop_the_others(
 
     monkeypatch.setattr(preflight.registry, "selected_provider", lambda _: SimpleNamespace(prepare=prepare))
     preflight.prepare_engines(settings_of(pytestconfig), {"28.5.2", "no such version", "26.1.5"})
+    # Both builds fail, but both are attempted. The unknown version is skipped.
     assert attempted_versions == ["26.1.5", "28.5.2"]
 
 
@@ -241,9 +244,9 @@ def test_estimate_is_the_longest_known_run_or_else_comes_from_the_marker(
     assert {name: each.seconds for name, each in estimates.items()} == {
         "known": 2.0,
         "shipped": 5.0,
-        "both": 7.0,
+        "both": 7.0,  # the stored run's, rather than the shipped 6.0
         "unknown": 35.0,
-        "skipped": 0.0,
+        "skipped": 0.0,  # its stored run is ignored
     }
     assert {each.shape for each in estimates.values()} == {"managers=5"}
     assert searched_directories == [settings_of(pytestconfig).stored_runs]

@@ -88,6 +88,7 @@ def test_procedure_and_upgrade_rows_are_recognized_by_the_scenarios_name(grid_of
 
 
 def test_confirmed_known_issue_is_shown_as_reproduced(tmp_path: Path, run_index: RunIndex) -> None:
+    """A known issue is a claim that a bug exists, so "held" means that the bug occurred."""
     store_run(tmp_path, 1, record(make_verdict("moby#29180", HELD), name="a"))
     grid = build_grid(run_index, tmp_path)
     (row,) = grid.rows_of_kind(RowKind.TROUBLE)  # the rows of known Docker issues
@@ -102,6 +103,7 @@ def test_different_outcome_on_the_same_lab_setup_is_a_change(tmp_path: Path, run
     assert change.row.name == "b"  # "a" differs only on another engine
     assert change.before.outcome == "passed"
     assert change.after.outcome == "failed"
+    # Run 2 had another engine, so run 3 is compared with run 1.
     assert change.earlier_column.first.id == run_id(1)
 
 

@@ -116,8 +116,10 @@ def test_stored_runs_are_compared_with_the_current_scenarios(tmp_path: Path) -> 
     matrix = store.load_matrix([tmp_path])
     (claim_row,) = (row for row in matrix.rows if row.claim.id == "D6")
     (cell,) = claim_row.cells
+    # The current trial counts once in each run. The outdated refutation is counted separately.
     assert (cell.counts.held, cell.counts.refuted) == (2, 0)
     assert cell.outdated_counts.refuted == 1
+    # The ledger still lists the outdated failure, under run 2.
     assert [entry.count_with_status("failed") for entry in matrix.ledger] == [0, 1]
 
 
@@ -182,7 +184,10 @@ def test_evidence_status_follows_the_revision_regardless_of_outcome(
     ids=["same revision", "revision raised", "no revisions", "revision added", "revision removed"],
 )
 def test_an_edited_third_party_scenario_follows_its_newest_run(tmp_path, old_revision, new_revision, evidence_status):
-    """The scenario was edited between two runs. `evidence_status` is that of the older run."""
+    """The scenario was edited between two runs. `evidence_status` is that of the older run.
+
+    The digests differ, so the older run stays current only if both runs declare the same revision.
+    """
     for day, revision in enumerate((old_revision, new_revision), 1):
         trial = record(name="ours", revision=revision, source=f"edit {day}")
         write_run(make_run(trial, id=run_id(day), started=f"2025-11-0{day}T09:00:00Z"), tmp_path)

@@ -92,6 +92,7 @@ class TestCell:
 
     def test_broken_and_unknown_trials_are_counted_but_are_not_evidence(self) -> None:
         held, unknown = trials((HELD, UNKNOWN))
+        # The broken trial has no verdict. It counts for D1 because its scenario's other trials check D1.
         broken = record(name=held.name, status="broken")
         cell = cell_for_trials(held, unknown, broken)
         assert cell.counts == TrialCounts(held=1, unknown=1, broken=1)
@@ -232,6 +233,7 @@ class TestOrder:
 
     def test_claims_precede_known_issues_in_registry_order(self) -> None:
         ids = [row.claim.id for row in sample_matrix().rows]
+        # The ids that start with moby# are the sample's known issues.
         assert ids == ["D1", "D2", "D3", "D4", "moby#1", "moby#2", "moby#3", "moby#4"]
 
     def test_result_that_differs_between_versions_varies(self) -> None:
@@ -313,6 +315,7 @@ class TestProcedure:
     def test_other_procedure_is_not_evidence_for_the_default_one(self) -> None:
         matrix = build([make_claim()], self.RUNS)
         assert only_cell(matrix).finding == CellFinding.HELD
+        # Both trials of run 1 count. Run 2 has only the other procedure, and is left out.
         assert only_cell(matrix).counts.held == 2
         assert [stored.run.id for stored in matrix.runs] == [run_id(1)]
 

@@ -62,7 +62,7 @@ REFUTING_TRIAL = ScenarioRecord(
     waited=57.0,  # the part of `seconds` spent waiting for Docker
     verdicts=(Verdict("R1", Outcome.REFUTED, "the newest state wins", "the old state"),),
     trial_outcome=Trial("old state", {"first candidate": "manager2 (old log)"}),
-    lasted=66.0,
+    lasted=66.0,  # unlike `seconds`, includes the setup
 )
 SKIPPED = ScenarioRecord(
     name="a.py::test_a",
@@ -136,6 +136,7 @@ def test_committed_run_matches_the_schema_and_survives_a_round_trip(path: Path, 
 
 
 def test_committed_runs_exist() -> None:
+    # A lower bound, so that the test above cannot pass by finding no files.
     assert len([*COMMITTED_RUNS.glob("*.json")]) >= 22
 
 
@@ -175,6 +176,7 @@ def test_secrets_are_redacted_in_every_field(tmp_path: Path) -> None:
     text = write_run(make_stored_run(leaking), tmp_path).read_text(encoding="utf-8")
     assert "a1a1" not in text
     assert "b2c3d" not in text
+    # Name, title and reason, the verdict's two texts, and the trial's outcome, factor name and factor value.
     assert text.count("SWMTKN-[redacted]") == 8
     schema_validator().validate(json.loads(text))
 
@@ -231,6 +233,7 @@ def test_reader_ignores_unknown_fields_and_fills_in_missing_ones(tmp_path: Path)
     document["scenarios"][0]["verdicts"][0]["weather"] = "fine"
     del document["scenarios"][0]["lasted"]
     path.write_text(json.dumps(document), encoding="utf-8")
+    # A missing `lasted` defaults to `seconds`.
     assert read_run(path).scenarios == (replace(REFUTING_TRIAL, lasted=REFUTING_TRIAL.seconds),)
 
 
@@ -293,6 +296,7 @@ def test_expected_duration_is_the_longest_recent_one(tmp_path: Path) -> None:
     (tmp_path / "20261124T120000Z-docker-26.1.5-000000.json").write_text("cut o")
     assert longest_seconds([tmp_path], "docker") == {"a": 70}
     assert longest_seconds([tmp_path], "libvirt") == {"a": 200}
+    # `max_trials` counts back from the newest usable trial: 50 s, and then 70 s.
     assert longest_seconds([tmp_path], "docker", max_trials=1) == {"a": 50}
     assert longest_seconds([tmp_path], "docker", max_trials=2) == {"a": 70}
 

@@ -48,6 +48,7 @@ def test_digest_covers_imported_modules_and_fixtures(module: str) -> None:
 
 @pytest.mark.parametrize("module", ["base/waiting", "observe/ports"])
 def test_digest_ignores_infrastructure_and_unimported_modules(module: str) -> None:
+    """`base/waiting` is imported indirectly, but is infrastructure. Nothing imports `observe/ports`."""
     assert digest(changed={f"{module}.py": "SOMETHING = 1\n"}) == digest()
 
 
@@ -79,6 +80,7 @@ def test_the_digest_covers_the_probes(module):
     [
         ("from swarmdrill.workload import volumes", "lab/workload/volumes.py", True),
         ("from swarmdrill.drill.stacks.placement import Constraint", "pipeline/stacks/constraints.py", True),
+        # Without the prefix `swarmdrill`, this imports somebody else's package.
         ("from workload import volumes", "lab/workload/volumes.py", False),
     ],
 )
@@ -103,6 +105,7 @@ def test_an_edited_copy_is_not_the_built_in_scenario(tmp_path):
     (tmp_path / "same.py").write_bytes(original.read_bytes())
     (tmp_path / "edited.py").write_bytes(original.read_bytes() + b"EDITED = 1\n")
     assert source_digests.is_edited_copy("restore-one", tmp_path / "edited.py")
+    # No built-in scenario has this id, so the file is not a copy of one.
     assert not source_digests.is_edited_copy("our-own", tmp_path / "edited.py")
     assert not source_digests.is_edited_copy("restore-one", tmp_path / "same.py")
     assert not source_digests.is_edited_copy("restore-one", original)
@@ -136,4 +139,5 @@ def test_digest_of_a_commands_scenario_follows_every_internal_module(tmp_path, m
 
 def test_unreadable_file_has_an_empty_digest(tmp_path: Path) -> None:
     (tmp_path / "a.py").write_text("def (", encoding="utf-8")
+    # a.py has a syntax error, and b.py does not exist.
     assert source_digests.file_digest(tmp_path / "a.py") == source_digests.file_digest(tmp_path / "b.py") == ""
