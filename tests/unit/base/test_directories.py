@@ -96,15 +96,17 @@ def test_mounts_on_or_below_the_directory_are_detected(
 
 
 def test_new_or_empty_state_directory_is_marked_and_reusable(tmp_path: Path) -> None:
+    # A new file system has lost+found, and still counts as empty.
     (tmp_path / "empty" / "lost+found").mkdir(parents=True)
     for directory in (tmp_path / "new" / "state", tmp_path / "empty"):
         for _ in range(2):
             prepare_state_directory(directory)
-            (directory / "labs").mkdir(exist_ok=True)
+            (directory / "labs").mkdir(exist_ok=True)  # the marker makes the second round accept this content
         assert (directory / STATE_MARKER_FILE).is_file()
 
 
 def test_preparing_the_default_state_directory_creates_nothing(tmp_path: Path) -> None:
+    # A directory with this name is known to be swarmdrill's, so it needs no marker file.
     prepare_state_directory(tmp_path / ".swarmdrill")
     assert not any(tmp_path.iterdir())
 

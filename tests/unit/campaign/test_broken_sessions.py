@@ -99,6 +99,7 @@ def test_scenario_with_many_missing_trials_may_break_several_times(lab: FakeLab)
 def test_pages_include_runs_left_by_an_earlier_campaign(lab: FakeLab) -> None:
     records.write_run(make_run(record()), program.REPORTS / "results")
     assert program.run([COLUMN], until=None) == ExitStatus.GOOD
+    # One page was written, and by then the leftover run had been stored.
     assert lab.stored_runs_at_each_page_write == [1]
 
 

@@ -57,6 +57,7 @@ def test_package_version_selects_dockers_build_if_it_can_be_downloaded(monkeypat
 
 
 def test_package_version_falls_back_to_debians_build_with_a_warning(capsys):
+    # The fake repository lacks 26.1.5. Without the suffix +docker, the name means Debian's built-in build.
     assert choose_engine_for_version(DOCKERS_PACKAGE_VERSION) == "26.1.5"
     assert "26.1.5 (Debian trixie) is used instead" in capsys.readouterr().err
 
@@ -68,6 +69,7 @@ def test_explicit_name_of_dockers_build_never_falls_back(capsys):
 
 def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
     """A drill file still gets the plain version, because other hosts do not have the user's files."""
+    # An engine that the user added from package files is named by its version and their digest.
     added_engine = "29.7.2+3fa9c1d2e4b7"
     directory = releases.engines_directory() / added_engine
     directory.mkdir(parents=True)
@@ -80,6 +82,7 @@ def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
 @pytest.mark.parametrize(
     ("version", "engine", "reason"),
     [
+        # The nearest of the built-in engines (20.10.5, 20.10.24, 26.1.5, 28.5.2) is the next higher, else the newest.
         ("29.7.2", "28.5.2", "no such version"),
         ("24.0.7", "26.1.5", "no such version"),
         ("19.03.15", "20.10.5", "20.10"),  # only versions from 20.10 on can be downloaded

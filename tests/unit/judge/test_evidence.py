@@ -107,7 +107,9 @@ def after_restore(
             "after the task",
             id="late, and only another service's probe passes",
         ),
+        # The volume held nothing but the drill's marker file, which came back.
         pytest.param(after_restore(file_groups=(MARKER,)), "", id="only the marker"),
+        # The marker came back, but the service writes to a path outside the volume, so that proves nothing.
         pytest.param(
             after_restore(file_groups=(MARKER,), original_fields={"elsewhere": ("/db in its container",)}),
             "data in /db",
@@ -225,6 +227,7 @@ CHECKED_ONLY_BY_QUERY = {"file_groups": (), "store": replace(VOLUME, policy="que
         pytest.param(
             CHECKPOINT_WITH_INTACT_DATA, "untouched", ["nothing-backed-up", "incomplete-backup"], id="nothing destroyed"
         ),
+        # The data proves that the backup is not empty, but nothing proves that it holds the swarm's state.
         pytest.param(after_restore(), "unknown", ["incomplete-backup"], id="data from the backup, state from a rejoin"),
         pytest.param(
             after_restore(**CHECKED_ONLY_BY_QUERY, query=TRIVIAL_QUERY),

@@ -79,6 +79,7 @@ WARNING = "warning"
     ("certificate", "problem"),
     [
         pytest.param(make_certificate(LOSS, objects_lost=LOSS), "", id="only the expected reason"),
+        # not-serving is in the case's `also`, and newer-state-still-ran is only a warning.
         pytest.param(
             make_certificate(LOSS, objects_lost=LOSS, newer_state_still_ran=WARNING, not_serving=LOSS),
             "",
@@ -122,8 +123,8 @@ def test_case_passes_only_with_the_expected_reason_and_no_unexpected_one(
         of="tar",
         change=[["file", "old text", "new text"]],  # any change makes it a broken procedure
         expect=["objects-lost"],
-        absent=["stale-backup"],
-        also=["not-serving"],
+        absent=["stale-backup"],  # must not be reported
+        also=["not-serving"],  # may be reported
     )
     # `problem` returns what is wrong with the certificate and exit status, or "" if the case passes.
     assert case.problem(certificate, status=1) == problem
@@ -215,6 +216,7 @@ def test_rates_use_each_cases_last_drill_and_all_records_are_kept(
     assert len(record.read_records(records_file)) == 5
     page = record.ACCURACY_PAGE.read_text(encoding="utf-8") + record.PAGE.read_text(encoding="utf-8")
     assert "| stack-removed | 12 s | not measured | 2.34 MB | 31 s |" in page  # the costs in `make_record`
+    # Only the last drills count: x was caught, y was not, and the good procedure tar was accepted.
     assert "- sensitivity: 1 of 2 bad procedures" in page
     assert "- specificity: 1 of 1 drills of good procedures" in page
     assert "- of all 5 recorded drills, 2 had an unexpected result" in page

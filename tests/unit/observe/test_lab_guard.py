@@ -134,6 +134,7 @@ FaultAction = Callable[[Cluster, Machine], None]
 def test_injected_fault_is_not_reported(cluster: Cluster, inject: FaultAction, repair: FaultAction) -> None:
     victim = cluster.managers[1]
     inject(cluster, victim)
+    # `taken` holds the machine's deliberate faults, which the health check excuses.
     assert victim.taken != set()
     assert find_lab_problems(cluster) == ""
     repair(cluster, victim)
@@ -154,6 +155,7 @@ def test_injected_fault_is_not_reported(cluster: Cluster, inject: FaultAction, r
 def test_injected_fault_does_not_excuse_another(
     simulation: Simulation, cluster: Cluster, fault: InjectedFault, failure: MachineFailure
 ) -> None:
+    # `taken` holds the faults that were caused on purpose. manager2 then has a different, accidental failure.
     cluster.managers[1].taken.add(fault)
     simulation.inject_failure("manager2", failure)
     assert str(find_lab_problems(cluster)).startswith("manager2")

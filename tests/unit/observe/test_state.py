@@ -64,6 +64,7 @@ class TestReading:
         assert state.describe().splitlines()[:2] == ["cluster c1", "config/settings f1"]
 
     def test_state_contains_no_secrets(self, swarm: SampleSwarm, state: ClusterState) -> None:
+        # These are the join tokens and the unlock key. A one-letter value would match by chance, so it is skipped.
         assert not any(secret in repr(state) for secret in swarm.tokens_by_command.values() if len(secret) > 1)
 
     def test_unlock_key_is_not_requested_without_auto_lock(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
@@ -120,6 +121,7 @@ class TestWaitForSameState:
     def test_waits_until_the_state_matches(
         self, swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
     ) -> None:
+        # The first two answers show another cluster, and all later ones the original.
         answers = iter(['{"Cluster": {"ID": "c2"}}'] * 2)
         original_info = fake_engine.docker("info").stdout
         fake_engine.set_reply("info", lambda _: next(answers, original_info))
@@ -207,6 +209,7 @@ class TestChanges:
         swarm.secrets.clear()
         after = read_state(swarm, fake_engine)
         line = summarize_changes(state, after)
+        # Of the five changes below, the summary names the first three, and cuts the long value short.
         assert line.endswith(f"layer: was data, is {'x' * 48}…; and 2 more")
         assert len(line) < 300
         (observation,) = [event for event in events if isinstance(event, Observation)]
@@ -234,6 +237,7 @@ class TestQueries:
         assert state.has_label(key, value) == matches
 
     def test_duplicate_vxlan_id_is_listed_twice(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
+        # k2 copies the VXLAN id of the sample network, 4097. k3 has no options, and so no id.
         swarm.networks += [{**network(), "Id": "k2"}, {**network(), "Id": "k3", "Options": None}]
         assert read_state(swarm, fake_engine).vxlan_ids() == ("4097", "4097", "none")
         assert VXLAN in network()["Options"]

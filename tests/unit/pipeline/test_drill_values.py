@@ -37,6 +37,7 @@ def refusal_message(read_drill_with, lines):
         (HTTP_PROBE + "equals:", "probes.0.equals"),
         (HTTP_PROBE + "status:", "probes.0.status"),
         ("probes: [{service: a, exec: ' '}]", "probes.0.exec"),
+        # The empty value is merged in from a YAML anchor.
         ("x-probe: &probe {equals: }\n" + HTTP_PROBE + "<<: *probe", "probes.0.equals"),
         *((f"targets:\n  {key}:", f"targets.{key}") for key in ("rto", "rpo", "management_outage", "service_outage")),
         ("judge: {stable_for: }", "judge.stable_for"),
@@ -60,7 +61,9 @@ def test_an_empty_value_is_refused(read_drill_with, lines, field):
         HTTP_PROBE + "equals: ''",
         HTTP_PROBE + "contains: ' '",
         "targets: {rto: null}",
+        # Keys that start with x- are the user's own, as in a Compose file.
         "x-later:",
+        # A variable may be empty even if it is named like a probe's `contains`, which may not.
         "variables: {contains: ''}",
     ],
 )
@@ -69,6 +72,7 @@ def test_a_deliberately_empty_value_is_accepted(read_drill_with, lines):
 
 
 def test_names_in_data_keep_their_spelling(read_drill_with):
+    # Plain YAML would read these as numbers and a boolean.
     names = "[2024.10, 007, 1e3, True]"
     query = "{service: a, exec: x, volume: 007}"
     data = read_drill_with(f"data: {{ignore: {names}, volumes: {names}, exclude: {names}, queries: [{query}]}}").data

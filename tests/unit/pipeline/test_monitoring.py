@@ -80,6 +80,7 @@ def test_extra_responses_of_one_probe_do_not_make_up_for_another_that_fails() ->
 
 
 def test_recovery_ends_when_probes_pass_continuously() -> None:
+    # The last failure is at second 4, so the passes at seconds 2 and 3 do not count.
     assert last_recovery_time(parse_samples("xx..x...")) == 5
     assert last_recovery_time(parse_samples("....")) == 0
 
@@ -132,6 +133,7 @@ def test_expect_option_requires_kind_and_name() -> None:
 
 
 def test_any_rpo_is_missed_if_no_write_was_restored() -> None:
+    # The monitor made 8 writes (marks) to measure the loss, and the restore lost all of them.
     all_marks_lost = Costs(changes=8, changes_lost=8)
     (reason,) = find_missed_targets(all_marks_lost, Targets(rpo=86400))
     assert "no change was restored" in str(reason.text)

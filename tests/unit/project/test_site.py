@@ -94,6 +94,7 @@ def test_every_restore_trial_with_an_outcome_counts() -> None:
     cases = ("restore-some[2 of 3, not the leader]", "restore-some[3 of 5]", "restore-one[leader]")
     records = [record(name=name, trial_outcome=trial) for name in cases for trial in outcomes]
     trials = odds.collect_trials([make_run(*records)])
+    # `newest` counts the trials that the newest state won.
     assert odds.plot_points(trials) == [
         {"managers": 3, "restored": 2, "newest": 1, "trials": 2},
         {"managers": 5, "restored": 3, "newest": 1, "trials": 2},
@@ -122,6 +123,7 @@ def test_outdated_odds_are_not_pooled_with_current_ones() -> None:
     entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), ONLY_FIRST_TRIAL_CURRENT)]
     page = odds.page(f"{odds.BEGIN}\n{odds.END}", entries)
     # Only the first trial is current, and it ran beside other labs. "Fewer trials" warns that more are required.
+    # A row reads: "restored managers | how often the newest state won". "Alone" means that no other lab ran.
     for part in ("| **2 of 3** | 1 of 1 |", "| 2 of 3, alone | no trial |", "Fewer trials"):
         assert part in page
     assert OUTDATED_HEADING not in page
@@ -138,6 +140,7 @@ def test_outdated_times_are_not_pooled_with_current_ones() -> None:
     current_section, outdated_section = restores.split(f"{OUTDATED_HEADING}: 2.")
     for part in (f"{CURRENT_HEADING}: 1.", "10 s (10 to 10)", "Fewer trials"):
         assert part in current_section
+    # A time reads "median (range)".
     assert "60 s (50 to 70)" in outdated_section
 
 
@@ -234,6 +237,7 @@ def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
     # Columns: managers, trials, start skew, trials with a large skew, unanswered vote requests, and the wait for
     # the first candidacy: its median (range), its mean, and the simulation's mean.
     assert "| 3, alone | 1 | 0.0 s (0.0 to 0.0) | 0 | 0 of 2 | 11.0 s (11.0 to 11.0) | 11.0 s | 12.0 s |" in markdown
+    # Here c starts 9 s late, and leaves one of a's two vote requests unanswered.
     assert "| 3, beside other clusters | 1 | 9.0 s (9.0 to 9.0) | 1 | 1 of 2 |" in markdown
 
 

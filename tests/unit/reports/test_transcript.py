@@ -127,6 +127,7 @@ def test_trial_is_written_with_its_factors(transcript: Transcript) -> None:
 
 
 def test_command_is_stamped_with_its_start_time(transcript: Transcript) -> None:
+    # `at` is the time at which the command ended, so it started at START_TIME (12:03:11).
     transcript(command_event(at=START_TIME + 60, duration=60))
     assert "\n12:03:11 manager2 $" in transcript.text_path.read_text(encoding="utf-8")
 
@@ -182,6 +183,7 @@ def test_steps_indent_their_content(transcript: Transcript) -> None:
 def test_text_shows_only_changed_wait_reasons_but_json_keeps_all(transcript: Transcript) -> None:
     for why in ("no leader", "no leader", "no leader", "two leaders", "no leader"):
         trace.emit_waiting(message("a leader"), quoted(why), 1)
+    # The text omits the second and third event, which repeat the reason before them.
     assert len(read_text_lines(transcript)) == 3
     assert len(read_json_events(transcript)) == 5
 

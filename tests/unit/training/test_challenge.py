@@ -96,6 +96,7 @@ def test_custom_challenge_is_read_from_its_folder(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_field_is_reported_with_its_line(tmp_path: Path, old: str, new: str, error: str) -> None:
+    # Each row replaces `old` by `new` in the valid file. `error` mostly starts with :LINE:COLUMN.
     assert old in VALID_YAML
     with pytest.raises(UsageProblem, match=error):
         load_challenge(write_challenge(tmp_path, VALID_YAML.replace(old, new, 1)))
@@ -112,6 +113,7 @@ def test_folder_without_challenge_yaml_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_script_that_fails_is_reported_with_its_line(tmp_path: Path) -> None:
+    # The script is `solve`, on line 7 of `VALID_YAML`.
     failing = cluster_whose_commands_exit("manager3", exit_status=127, stderr="first\nnot found\n")
     with pytest.raises(
         CommandFailed, match=r"yaml:7: the script exited with status 127 on manager3: first / not found$"
@@ -137,6 +139,7 @@ def test_step_check_distinguishes_done_undone_and_timed_out(
 def test_step_result_is_unknown_if_docker_cannot_answer(stderr: str) -> None:
     step = load_challenge("document").steps[REMOVE_STACK_STEP]
     check = challenge_setup.check_step(cluster_whose_commands_exit("manager1", exit_status=1, stderr=stderr), step)
+    # A Docker that cannot answer counts as a timeout, not as a step that the trainee has failed.
     assert check == challenge_setup.StepCheck(failed_machines=(), timed_out_machines=("manager1",))
 
 

@@ -190,6 +190,7 @@ def test_archives_in_a_directory_are_read_too(state_directory: Path) -> None:
 def test_archive_bomb_is_rejected(
     state_directory: Path, monkeypatch: pytest.MonkeyPatch, limit: str, error: str
 ) -> None:
+    # With a limit this low, an ordinary archive counts as a bomb.
     monkeypatch.setattr(archives, limit, 5)
     with pytest.raises(UsageProblem, match=error):
         read_backup(pack_state(state_directory))

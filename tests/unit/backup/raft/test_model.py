@@ -73,6 +73,7 @@ class TestAllStopped:
         prediction = predict(logs)
         assert prediction.allows("old")
         assert prediction.allows("newest")
+        # FROZEN is possible but not usual: it needs elections that overlap.
         assert prediction.allows(StartOutcome("old", ReplicaFate.FROZEN))
         assert not prediction.allows(StartOutcome("old", ReplicaFate.PANIC))
         assert not prediction.allows("something else")
@@ -80,6 +81,7 @@ class TestAllStopped:
     def test_managers_logs_never_converge_if_the_old_state_wins(self) -> None:
         """A manager that has committed more entries keeps them."""
         prediction = predict(logs_by_manager(OLD, OLD, NEWEST))
+        # ALIKE would mean that manager3's log comes to match the old leader's.
         assert not prediction.allows(StartOutcome("old", ReplicaFate.ALIKE))
         assert f"old, {ReplicaFate.FROZEN}" in prediction.describe()
 

@@ -89,6 +89,7 @@ def test_failed_backup_fails_even_next_to_a_good_one(run, kind):
         assert status == ExitStatus.FAILED, output
         assert "02/m.tar.gz" in output
         assert "✓" not in output
+    # `verify` gives a verdict on the failed backup, whereas `inspect` refuses it as input that it cannot read.
     assert run("inspect b").status == ExitStatus.BAD_REQUEST
 
 
@@ -107,8 +108,10 @@ def test_latest_selects_by_time_and_names_older_failures(run):
     """`--latest` checks only the newest backup, and mentions the unusable and obsolete ones that it skips."""
     for name, day in (("mon", 2), ("fri", 6), ("wed", 4)):
         save(f"b/{name}.tar", tar(day=day), day)
+    # Without the option, the output suggests it.
     assert "--latest" in run("verify --offline b").output
     save("b/tue.tar", b"error", day=3)
+    # An old backup of n2, which is not a member in the newest backup's log.
     save("b/retired.tar", tar(BackupBuilder("n2", days=CENTURY_DAYS).build_files()))
     status, output = run("inspect --latest b")
     assert status == ExitStatus.GOOD, output
@@ -174,6 +177,7 @@ def test_a_pipe_has_a_size_limit(run, monkeypatch):
 
 
 def test_a_corrupt_zip_fails(run):
+    # Change one byte of a file's content, so that its checksum no longer matches.
     save("m.zip", zipped().replace(b"LocalAddr", b"LocalAdds"))
     status, output = run("verify --offline m.zip")
     assert status == ExitStatus.FAILED

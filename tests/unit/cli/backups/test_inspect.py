@@ -36,6 +36,8 @@ def backup(tmp_path: Path) -> Path:
     # The numbers are swarmkit's protobuf fields: a service's task (2), container (1) and environment (5),
     # and a secret's data (2).
     environment = encode_message({5: b"PASSWORD=" + SECRET_DATA})
+    # `encode_object` takes an id, a name, a version and a spec.
+    # A new builder's log has three entries, so these two are entries 4 and 5.
     builder.change(SERVICE, encode_object("s1", "web", 3, {2: encode_message({1: environment})}))
     builder.change(SECRET, encode_object("x1", "password", 4, {2: SECRET_DATA}))
     return builder.write_to(tmp_path / "backup")
@@ -95,6 +97,7 @@ def test_json_has_the_full_details(capsys: pytest.CaptureFixture[str], backup: P
     (entry,) = document["backups"]
     assert document["schema"] == 1
     assert entry["identity"]["node_id"] == "n1"
+    # The log has the builder's three initial entries, the service and the secret.
     assert entry["log"]["last_index"] == 5
     assert {each["kind"] for each in entry["state"]["objects"]} == {"cluster", "node", "service", "secret"}
 
@@ -105,6 +108,7 @@ def test_compare_detects_a_change_since_status(
     """`--status` prints a record of the backup, and `--compare` checks the backup against that record."""
     (tmp_path / "status.json").write_text(run_command(capsys, "inspect", "--status", backup).output)
     assert run_command(capsys, "inspect", "--compare", tmp_path / "status.json", backup).status == ExitStatus.GOOD
+    # Change two files without adding a log entry.
     with next(backup.glob(f"{WAL}/*")).open("ab") as file:
         file.write(b"\1")
     (backup / "state.json").write_text("[1]")
@@ -197,6 +201,7 @@ def test_unlock_key_is_found_in_dockers_full_output(capsys: pytest.CaptureFixtur
 
 
 def test_at_option_explains_an_entry_beyond_a_backups_log(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
+    # The log of `older` ends at entry 3, and that of `backup` at entry 5.
     older = BackupBuilder("n2", days=CENTURY_DAYS).write_to(backup.parent / "older")
     _, text = run_command(capsys, "inspect", backup, older, "--at", "5")
     assert "its state at entry 5 is not known: " in text
@@ -215,6 +220,7 @@ def test_locked_backups_are_compared_by_their_logs(capsys: pytest.CaptureFixture
     backups = [BackupBuilder(node, days=CENTURY_DAYS, locked=True).write_to(tmp_path / node) for node in ("n1", "n2")]
     (tmp_path / "policy.toml").write_text("consistent = true")
     status, text = run_command(capsys, "inspect", *backups, "--policy", tmp_path / "policy.toml")
+    # Equal log positions are enough for the report. The policy needs the locked contents, so it fails.
     assert "✓ the backups are consistent, judging by their log positions\n" in text
     assert "cannot check that the backups are consistent: they are locked" in text
     assert status == ExitStatus.FAILED

@@ -129,6 +129,7 @@ def test_result_says_when_the_labs_nginx_replaces_the_official_image(monkeypatch
 )
 def test_only_a_good_backup_has_a_time_at_which_every_check_passed(lab, capsys, unknown_causes, is_good):
     lab.outcome.recovery_seconds = 17.0
+    # There are no findings, so the backup is good unless something makes the verdict unknown.
     lab.outcome.judgement = Judgement([], unknown_causes)
     verify("backup")
     printed = capsys.readouterr().out
@@ -140,6 +141,7 @@ def test_only_a_good_backup_has_a_time_at_which_every_check_passed(lab, capsys, 
 @pytest.mark.parametrize(
     ("judgement", "status", "verdict"),
     [
+        # A `Judgement` takes the findings against the backup, and then the causes of an unknown verdict.
         pytest.param(Judgement([Reason(Cause.DATA_EMPTY, message("empty"))]), ExitStatus.FAILED, "failed", id="failed"),
         pytest.param(Judgement([], [message("lab")]), ExitStatus.LAB_BROKE, "unknown", id="unknown"),
     ],
@@ -154,6 +156,7 @@ def test_verdict_decides_exit_code_and_metrics(lab, judgement, status, verdict):
     ("argv", "error"),
     [
         pytest.param(["--env=PASSWORD=real-4111", "backup"], "only a variable's name", id="--env with a value"),
+        # The user passed the password itself by mistake, so the error must not repeat the name.
         pytest.param(["--env=real4111", "backup"], "not set", id="--env of an unset variable"),
         pytest.param(["--offline", "backup"], "--offline cannot be used with --drill", id="--offline"),
         pytest.param(["--provider=libvirt", "backup"], "must not run a real backup", id="libvirt"),
@@ -162,6 +165,7 @@ def test_verdict_decides_exit_code_and_metrics(lab, judgement, status, verdict):
     ],
 )
 def test_bad_request_boots_nothing_and_leaves_no_old_success(lab, capsys, argv, error):
+    # An earlier, successful run left these two files.
     Path("metrics.prom").write_text('swarmdrill_verify_verdict{verdict="good"} 1.0')
     Path("reports").mkdir()
     Path("reports/verification.json").write_text('{"format": "urn:swarmdrill:verification:v1"}')
@@ -208,5 +212,6 @@ def test_old_part_of_a_recent_backup_is_named(lab, capsys):
     Path("backup/client").mkdir()
     Path("backup/client/volumes").write_text("files")
     os.utime("backup/client/volumes", (0, LONG_AGO))
+    # backup/prod-a/dump is new, so the backup as a whole is recent enough.
     assert verify("--max-age=26h", "backup") == ExitStatus.GOOD
     assert capsys.readouterr().out.count("Every file in backup/client is older than 26h") == 1

@@ -316,6 +316,7 @@ def test_reservations_must_fit_a_node(capsys, monkeypatch, reserved, is_refused)
     monkeypatch.setattr("swarmdrill._internal.host.resources.read_meminfo", lambda _: 2**30)
     service = {"image": "nginx", "deploy": {"resources": {"reservations": reserved}}}
     run_init({"stack.yml": json.dumps({"services": {"a": service}})})
+    # This check runs without --stand-in, which is the option that lifts the refusal.
     assert main(["certify", "--check"]) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.GOOD)
     assert ("reserves more" in capsys.readouterr().err) == is_refused
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
@@ -354,6 +355,7 @@ def test_init_backs_up_the_local_volumes(stack, volumes):
 @pytest.mark.parametrize(
     ("line", "error"),
     [
+        # The error lists the stack's volumes by their real names: app_KEY, or the volume's own `name`.
         ("volumes: [row]", "not use row. Valid here: app_nas, app_rows, app_unused, other"),
         ("volumes: rows", "expected a list"),
         ("volums: [rows]", "did you mean volumes"),
@@ -459,6 +461,7 @@ def test_every_name_has_a_length_limit(kind, limit, excess, capsys):
 
 def test_bound_device_is_declared_as_a_device_and_not_as_a_directory(capsys):
     drill = run_init(stack_files_with({"volumes": ["/dev/kmsg:/dev/kmsg", "/dev/net/tun:/tun", "/dev/dri:/dev/dri"]}))
+    # A trailing slash marks a directory. Of these three, only /dev/dri is one.
     assert drill.external.binds == ["/dev/kmsg", "/dev/net/tun", "/dev/dri/"]
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert "device /dev/kmsg: the lab node's own" in capsys.readouterr().out
@@ -530,6 +533,7 @@ def test_a_path_that_nodes_may_have_gets_a_warning(path, status, capsys):
 
 @pytest.mark.parametrize(("keys", "warns"), [("equals: null", True), ("equals: 'null', contains: null", False)])
 def test_a_null_expectation_gets_a_warning(keys, warns, capsys):
+    # An unquoted `equals: null` is YAML's null, although the user may have meant the text "null".
     write_files({"stack.yml": PLAIN_STACK, "drill.yaml": f"{MINIMAL_DRILL}probes: [{{service: a, exec: ls, {keys}}}]"})
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert ("equals is null" in capsys.readouterr().err) == warns

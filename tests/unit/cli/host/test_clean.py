@@ -69,6 +69,7 @@ class TestClean:
             (own_labs_dir.parent / ".gitignore").write_text("*\n")
         hide_from_git(own_labs_dir.parent)
         assert (own_labs_dir.parent / ".gitignore").read_text().endswith("*\n")
+        # A user's file keeps the state directory (the parent of `own_labs_dir`) from being removed, which is a failure.
         assert clean() == (ExitStatus.FAILED if is_users_file else ExitStatus.GOOD)
         assert own_labs_dir.parent.exists() == is_users_file
 
@@ -76,6 +77,7 @@ class TestClean:
         self, provider: FakeProvider, own_labs_dir: Path, other_labs_dir: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
         ours = [make_leftover_lab(provider, own_labs_dir, name, kept=True) for name in ("default", "run-1-c0ffee")]
+        # A lab is dead if it was neither kept on purpose nor is locked by a process.
         dead = make_leftover_lab(provider, other_labs_dir, "run-2-c0ffee")
         kept = make_leftover_lab(provider, other_labs_dir, "default", kept=True)
         assert clean() == ExitStatus.GOOD
@@ -94,6 +96,7 @@ class TestClean:
         kept = make_leftover_lab(provider, other_labs_dir, "default", kept=True)
         in_use = make_leftover_lab(provider, other_labs_dir, "run-1-c0ffee", kept=True)
         with in_use.lock():
+            # The locked lab stays, but that is no failure, because it belongs to another checkout.
             assert clean("--everybody", "--labs") == ExitStatus.GOOD
         assert not kept.directory.exists()
         assert in_use.directory.exists()
@@ -112,6 +115,7 @@ class TestClean:
     ) -> None:
         (tmp_path / "data").mkdir()
         provider.add_resource("xyz", tmp_path / "data")
+        # Nothing in the directory proves whose lab this is. As it is not known to be ours, leaving it is no failure.
         assert clean("--everybody") == ExitStatus.GOOD
         assert (tmp_path / "data").exists()
         assert len(provider.resources) == 1
@@ -217,6 +221,7 @@ class TestFullClean:
         tmp_path: Path,
         capsys: pytest.CaptureFixture[str],
     ) -> None:
+        # ./.swarmdrill is the default state directory, but the command uses here/.swarmdrill.
         kept = make_leftover_lab(provider, tmp_path / ".swarmdrill" / "labs", "default", kept=True)
         provider.resources.clear()
         assert clean() == ExitStatus.GOOD

@@ -154,6 +154,7 @@ def test_the_summary_counts_refutations_and_marks_them_unexpected(tmp_path: Path
     write_stored_run(docs / "results", SECOND_RUN, outcome="refuted", engine="28.5.2")
     assert run_claims(tmp_path, "--docs") == ExitStatus.GOOD
     (row,) = (line for line in (docs / "claims.md").read_text(encoding="utf-8").splitlines() if 'id="D1"' in line)
+    # D1 held in one run and was refuted in the other.
     assert row.endswith("**unexpected** | 1 of 2 |")
 
 

@@ -36,6 +36,7 @@ from swarmdrill._internal.pipeline.request.drill_file import Probe, Targets
 @pytest.mark.parametrize(
     ("command_seconds", "overloaded"),
     [
+        # A command is slow if it takes more than 2 s.
         pytest.param([0.3], [], id="fast"),
         pytest.param([4.0, 0.3], [], id="slow once"),
         pytest.param([4.0], ["manager1"], id="always slow"),
@@ -141,4 +142,5 @@ def test_passphrase_in_step_output_is_redacted(monkeypatch: pytest.MonkeyPatch) 
     result = steps.run_shell_line(
         machine("manager1"), "./backup.sh", {"PASSPHRASE": "hunter2", "DIR": "/srv"}, timeout=1
     )
+    # The value of PASSPHRASE is replaced by its name. DIR is no secret, so its value stays.
     assert result.output_tail == "+ gpg --passphrase $PASSPHRASE /srv"

@@ -4,25 +4,8 @@ Most tests call `outcome_with(...)`, which decides on an upgrade that is success
 The default upgrade has one step, which upgrades manager2 to 28.5.2. Of 900 requests, 12 failed, and the longest outage
 was 0.4 s. All times are in seconds.
 
-The results that a test can change include:
-
-    steps       the steps, each made by `step(...)`. Its `problem` (the node did not recover), `discovery`, `serving`,
-                `members` and `ingress` are failure messages. Its `calls` are the management commands that were tried
-                afterwards, each a `Call(command, manager, error)`.
-    request     the user's options, such as limits
-    requests    the statistics of the load generator's HTTP requests (see below)
-    changes     the differences from the baseline after the upgrade
-    compared    whether the upgraded swarm was compared with the baseline
-    way_back    the rollback results. The method ENGINES only downgrades Docker; BACKUP also restores a backup.
-    roster      the swarm's size
-    pace        the lab's slowdown factor
-    cut_short   why the run ended early
-    silent      the targets whose monitoring stopped
-    untried     the cases that were not tested
-
-In `Requests`, `gap` is the longest interval between requests. `late` is the load generator's lag (99th percentile), and
-`latest` its maximum lag, called a stall. A `late` above 0.1 times `pace` means that the host is overloaded. Overload
-can cause timeouts and outages, so these then make the decision unknown, not no-go.
+Two keywords look alike: `request` is the user's options, such as limits, and `requests` is the statistics of the HTTP
+requests that a load generator sends on a fixed schedule.
 
 An outcome's `verdict` is the decision, and `reasons` explain it. `causes` are the ids of its failures, and
 `not_covered` lists what was not tested.
@@ -60,9 +43,9 @@ from swarmdrill._internal.commands.upgrade.request import Depth, UpgradeRequest
 from swarmdrill._internal.judge.attribution import difference_finding, timeout_finding
 from swarmdrill._internal.pipeline import signature
 
-# An outage of 1 s was measured, but the load generator once stalled for 1.9 s.
+# An outage of 1 s was measured, but the load generator once stalled for 1.9 s (`latest` is its greatest lag).
 REQUESTS_WITH_STALL = Requests(sent=900, failed=0, outages={"page": 1.0}, latest=1.9)
-# The load generator lagged by 9 s, which shows that the host was overloaded.
+# `late` is the load generator's lag (99th percentile). Above 0.1 s, the host counts as overloaded.
 REQUESTS_ON_OVERLOADED_HOST = Requests(sent=900, late=9)
 
 
@@ -77,7 +60,10 @@ def outcome_with(**changed: Any) -> UpgradeOutcome:
 
 
 def failed_rollback(method: RollbackMethod, error: str) -> RollbackResult:
-    """Return the result of a rollback that failed after step 1."""
+    """Return the result of a rollback that failed after step 1.
+
+    The method ENGINES only downgrades Docker. BACKUP also restores the backup from before the upgrade.
+    """
     return RollbackResult(method, after=1, works=False, found=error)
 
 
@@ -114,11 +100,13 @@ class TestDecision:
     @pytest.mark.parametrize(
         ("changed", "reason"),
         [
+            # The preflight check with the id "subnets" found an error. The text of its finding is arbitrary.
             pytest.param(
                 {"checks": [Check("subnets", CheckResult.ERROR, message("front"))]},
                 "subnets: front",
                 id="preflight-error",
             ),
+            # In this and the next four rows, the argument of `step` is the message of a check that failed after it.
             pytest.param(
                 {"steps": [step(problem="no leader")]}, "manager2 to 28.5.2: no leader", id="node-does-not-recover"
             ),
@@ -136,21 +124,25 @@ class TestDecision:
                 id="membership",
             ),
             pytest.param({"steps": [step(ingress="not joined")]}, "manager2 to 28.5.2: not joined", id="ingress"),
+            # The upgrade of machine m was interrupted on purpose, and a `problem` remained after the repair.
             pytest.param(
                 {"interruptions": [Interruption("it dies", "m", left="", repair="", problem="no leader", seconds=1)]},
                 "the repair failed: no leader",
                 id="failed-repair",
             ),
+            # `changes` are the differences between the swarm before and after the upgrade.
             pytest.param(
                 {"changes": [difference_finding(message("config/page is lost"))]},
                 "config/page is lost",
                 id="lost-object",
             ),
+            # `way_back` holds the results of the rollbacks.
             pytest.param(
                 {"way_back": [failed_rollback(RollbackMethod.BACKUP, "no leader")]},
                 "rollback from the backup failed after step 1: no leader",
                 id="failed-restore",
             ),
+            # The user's limits are just below the default results: an outage of 0.4 s, and 12 failed requests.
             pytest.param(
                 {"request": request_with(max_outage=0.3)},
                 "outage of 0.4 s exceeds the limit of 0.3 s",
@@ -172,23 +164,28 @@ class TestDecision:
         ("changed", "reason"),
         [
             pytest.param({"steps": []}, "0 of 1 steps were completed", id="no-steps"),
+            # `roster` is the swarm's size. The plan's only step upgrades one of these three managers.
             pytest.param(
                 {"roster": SwarmSize(managers=3, workers=0)},
                 "the plan does not upgrade every node",
                 id="plan-omits-nodes",
             ),
+            # `cut_short` is the reason why the run ended early.
             pytest.param({"cut_short": message("no leader")}, "ended early: no leader", id="ended-early"),
             pytest.param({"requests": Requests()}, "no requests were sent", id="no-requests"),
+            # `silent` lists the targets whose monitoring stopped.
             pytest.param(
                 {"silent": ["the page on manager1"]},
                 "monitoring stopped early for the page on manager1",
                 id="monitoring-stopped",
             ),
+            # The only rollback (`way_back`) was a downgrade, so no restore was tried.
             pytest.param(
                 {"way_back": [failed_rollback(RollbackMethod.ENGINES, "refused")]},
                 "the pre-upgrade backup was not",
                 id="restore-not-tested",
             ),
+            # In this and the next two rows, the lag (`late`) is above 0.1 s, so the host is overloaded.
             pytest.param(
                 {
                     "requests": Requests(sent=9, failed=9, outages={"page": 99.0}, late=0.4),
@@ -207,6 +204,7 @@ class TestDecision:
                 "28.5.2: not ready",
                 id="overload-with-failed-step",
             ),
+            # The outage of 1 s is uncertain by the stall of 1.9 s, so it may be on either side of both 0.5 s and 2 s.
             pytest.param(
                 {"requests": REQUESTS_WITH_STALL, "request": request_with(max_outage=0.5)},
                 "sent for 1.9 s",
@@ -217,11 +215,13 @@ class TestDecision:
                 "sent for 1.9 s",
                 id="stall-and-outage-under-limit",
             ),
+            # No request failed, but those that the stall held back might have.
             pytest.param(
                 {"requests": REQUESTS_WITH_STALL, "request": request_with(max_failed=0)},
                 "sent for 1.9 s",
                 id="stall-and-request-limit",
             ),
+            # The user asked for this preflight check (with --api-client), but it could not run.
             pytest.param(
                 {"checks": [Check("clients", CheckResult.UNKNOWN, message("not asked"))]},
                 "clients: not asked",
@@ -237,6 +237,7 @@ class TestDecision:
 
     def test_stalled_load_generator_matters_only_near_a_limit(self) -> None:
         """The stall of 1.9 s makes the outage uncertain by that much: 1 s stays under 3 s, and 5 s stays over it."""
+        # At 30 requests a second, the stall held back 57. Even if all of those had failed, the limit of 60 is met.
         distant_limits = request_with(max_outage=3.0, max_failed=60)
         assert outcome_with(requests=REQUESTS_WITH_STALL, request=distant_limits).verdict is Decision.GO
         long_outage = replace(REQUESTS_WITH_STALL, outages={"page": 5.0})
@@ -259,7 +260,7 @@ class TestDecision:
 
     @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
     def test_allowed_lag_scales_with_the_labs_pace(self, late: float, verdict: Decision) -> None:
-        """At a pace of 4, the load generator may lag by 0.4 s."""
+        """`pace` is the lab's slowdown factor. At 4, the load generator may lag (`late`) by 0.4 s, not just 0.1 s."""
         assert outcome_with(requests=Requests(sent=900, late=late), pace=4).verdict is verdict
 
     def test_lab_failure_keeps_an_earlier_no_go(self) -> None:
@@ -279,6 +280,7 @@ class TestDecision:
 )
 def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, causes: list[str]) -> None:
     """A step that stops most managers at once must lose the quorum, so its outage of 600 s is no regression."""
+    # `machines` are the nodes that the step upgrades at once, and `roster` is the swarm's size.
     steps = [replace(step_with_outage(management_outage=600.0), machines=machines.split())]
     assert outcome_with(steps=steps, roster=SwarmSize(managers=5, workers=2)).causes == causes
 
@@ -303,7 +305,7 @@ def test_long_management_outage_is_excused_only_for_the_leader(
 
 
 def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
-    """The step did not include the leader, so the limit is 10 s although an election followed."""
+    """The step did not include the leader, so its outage of 55 s exceeds the limit (10 s) despite the election."""
     follower_step = step_with_outage(55.0, leaderless_seconds=56.0, includes_leader=False)
     outcome = outcome_with(steps=[follower_step], roster=SwarmSize(managers=3, workers=0))
     assert outcome.causes == ["quorum-lost"]
@@ -311,7 +313,7 @@ def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
 
 @pytest.mark.parametrize(("outage", "verdict"), [(0, Decision.UNKNOWN), (3.5, Decision.UNKNOWN), (6, Decision.NO_GO)])
 def test_outage_limit_is_undecided_if_requests_are_too_far_apart(outage: float, verdict: Decision) -> None:
-    """Requests 3.5 s apart can miss an outage of 2 s. Only one of 6 s is sure to exceed that limit."""
+    """Requests 3.5 s apart (`gap`) make an outage uncertain by that much. Only 6 s is sure to exceed the 2 s limit."""
     request_with_limit = request_with(max_outage=2.0)
     sparse_requests = Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5)
     assert outcome_with(requests=sparse_requests, request=request_with_limit).verdict is verdict
@@ -336,7 +338,7 @@ def test_refused_request_removes_the_reports_of_the_previous_run(
 
 
 def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
-    """A lag of 0.11 s is just over the overload limit. "no-way-back" is the id of a failed rollback."""
+    """A lag (`late`) of 0.11 s is just over the overload limit, 0.1 s. "no-way-back" means a failed rollback."""
     rollbacks = [failed_rollback(RollbackMethod.BACKUP, "secret/token is lost")]
     assert outcome_with(requests=Requests(sent=900, late=0.11), way_back=rollbacks).causes == ["no-way-back"]
 
@@ -345,7 +347,7 @@ def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
 def test_mixed_version_coverage_needs_calls_through_both_versions(
     second_manager: str, is_covered: bool, tmp_path: Path
 ) -> None:
-    """The step upgrades manager2, while manager1 keeps the old version."""
+    """The rehearsal runs commands on one manager per version, so calls through two managers mean two versions."""
     outcome = outcome_with(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])])
     write_reports(outcome, tmp_path)
     is_listed_as_not_covered = "management commands on managers with different versions" in outcome.not_covered
@@ -362,9 +364,11 @@ def test_full_depth_lists_an_early_end_and_untested_cases_as_not_covered() -> No
     """A complete run at full depth ends by restoring a post-upgrade backup. These results have no such rollback."""
     full_depth = request_with(depth=Depth.FULL)
     assert "the drill ended early" in outcome_with(request=full_depth).not_covered[0]
+    # `untried` cases follow the early end in the list.
     assert outcome_with(request=full_depth, untried=[message("a power cut")]).not_covered[1] == "a power cut"
 
 
+# Whether each rollback method works: ENGINES only downgrades Docker, and BACKUP also restores a backup.
 BOTH_WORK = {RollbackMethod.ENGINES: True, RollbackMethod.BACKUP: True}
 ONLY_DOWNGRADE_WORKS = {RollbackMethod.ENGINES: True, RollbackMethod.BACKUP: False}
 ONLY_RESTORE_WORKS = {RollbackMethod.ENGINES: False, RollbackMethod.BACKUP: True}
@@ -418,13 +422,17 @@ def test_signature_verifies_only_if_no_report_was_changed(tampered_file: str | N
 def test_page_reports_mixed_versions_only_if_calls_used_both(
     tmp_path: Path, managers: list[str], expected: str
 ) -> None:
-    """The step upgrades manager2, so calls through manager1 alone do not mix versions."""
+    """The rehearsal runs commands on one upgraded manager and, if any is left, on one with the old version.
+
+    The page therefore only counts the managers in the calls: a single one, whatever its name, is taken as upgraded.
+    """
     calls = [Call("deploy", each) for each in managers]
     write_reports(outcome_with(steps=[step(calls=calls)]), tmp_path)
     assert expected in (tmp_path / page.HTML_FILE).read_text(encoding="utf-8")
 
 
 def test_page_claims_only_what_was_tested(tmp_path: Path) -> None:
+    # No step ran, the swarm was not compared with its state before the upgrade, and no rollback was tried.
     outcome = outcome_with(steps=[], compared=False, way_back=[])
     assert outcome.verdict is Decision.UNKNOWN
     write_reports(outcome, tmp_path)
@@ -435,6 +443,7 @@ def test_page_claims_only_what_was_tested(tmp_path: Path) -> None:
 
 
 def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Path) -> None:
+    # The command, the manager that ran it, and its error. The angle brackets must be escaped in HTML.
     refused = Call("scale", "manager1", "rpc error: <unknown>")
     outcome = outcome_with(
         steps=[step_with_outage(11.5, leaderless_seconds=12.0, includes_leader=True, calls=[refused])],
@@ -459,10 +468,11 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
 
 @pytest.mark.parametrize(("late", "verdict"), [(0.05, Decision.NO_GO), (0.12, Decision.UNKNOWN)])
 def test_lag_in_one_step_explains_its_timeouts_and_outages(late: float, verdict: Decision) -> None:
-    """Above a lag of 0.1 s the host counts as overloaded, so the step's failures prove nothing about the upgrade."""
+    """Above a lag (`late`) of 0.1 s the host is overloaded, so the step's failures prove nothing about the upgrade."""
     requests = Requests(sent=90, late=late)
     request_with_limit = request_with(max_outage=0)
     assert outcome_with(steps=[step(serving="web is down", requests=requests)]).verdict is verdict
+    # The whole run has the default outage of 0.4 s, which exceeds the limit of 0 s.
     assert outcome_with(steps=[step(requests=requests)], request=request_with_limit).verdict is verdict
 
 

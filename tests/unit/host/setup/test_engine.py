@@ -93,6 +93,7 @@ def test_daemon_is_started_recognised_and_stopped(dockerd: Daemon, ready_file: P
 
 def test_a_recycled_pid_is_never_stopped(dockerd: Daemon, bystander: "subprocess.Popen[bytes]") -> None:
     dockerd.state_dir.mkdir()
+    # The PID file names the bystander's PID with an earlier start time, as if the PID had been reused.
     started = int(start_time(bystander.pid))
     dockerd.pid_file.write_text(f"{bystander.pid} {started - 1}\n")
     assert dockerd.pid() is None
@@ -206,7 +207,7 @@ def test_running_engine_is_reused(shim: Shim, dockerd: Daemon) -> None:
     shim("docker", "echo 20.10.24+dfsg1")
     assert host_engine.check_engine_version(this_host()) == tools.ToolStatus("20.10.24")
     engine.start(this_host(), dockerd)
-    assert dockerd.pid() is None
+    assert dockerd.pid() is None  # no second daemon was started
 
 
 def test_old_engine_must_be_upgraded_by_the_user(shim: Shim) -> None:
@@ -240,6 +241,7 @@ def test_without_systemd_dockerd_itself_is_started(
     monkeypatch.setattr(apt, "root_prefix", lambda: ())  # act as root
     shim("docker", f"[ -e {ready_file} ] && echo 26.1.5 || {{ echo Cannot connect >&2; exit 1; }}")
     dockerd.state_dir.mkdir()
+    # This is dockerd's own PID file, left by an earlier run. It is not `dockerd.pid_file`, which setup writes.
     (dockerd.state_dir / "docker.pid").write_text("1")
     engine.start(this_host(), dockerd)
     assert engine.started_by_us(dockerd)

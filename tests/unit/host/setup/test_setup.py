@@ -94,6 +94,7 @@ def test_versions_are_compared_as_numbers(shim: Shim) -> None:
 
 
 def test_first_available_package_alternative_is_chosen(apt_log: Path) -> None:
+    # `a|b` means either package. The fake apt has docker.io, but neither docker-cli nor vagrant.
     available, unavailable = apt.resolve_alternatives(["docker-cli|docker.io", "docker.io", "vagrant"])
     assert available == ["docker.io"]
     assert unavailable == ["vagrant"]
@@ -154,11 +155,13 @@ def test_missing_requirement_is_installed_once(
 
     install.set_up(required)
     output = capsys.readouterr().out
+    # This summary gives the versions of only a few well-known tools, so it omits `tool`.
     assert output == "nothing to set up: Python 1.0\n"
     assert apt_log.read_text().splitlines() == calls, "the second run must not call apt"
 
 
 def test_unusable_package_stops_the_setup(apt_log: Path) -> None:
+    # The package installs, but the check still finds version 2.2, and reports that problem.
     too_old = Requirement("Vagrant", "boots", lambda: ToolStatus("2.2", "2.3 or later is needed"), packages=("tool",))
     with pytest.raises(steps.UserMustAct, match=r"Vagrant is installed but unusable: 2\.3 or later"):
         install.set_up((too_old,))
@@ -171,6 +174,7 @@ def test_unavailable_optional_requirement_is_skipped_with_a_reason(
         raise AssertionError("installed although its dependency is missing")
 
     missing = ToolStatus(problem="is missing")
+    # The fake apt has only nodejs 18, so Node.js is skipped, and with it the page that depends on it.
     node = Requirement("Node.js", "", lambda: missing, packages=("nodejs",), optional=True, minimum_version=(20, 19))
     report_page = Requirement(
         "page", "", lambda: missing, custom_installer=must_not_run, optional=True, depends_on="Node.js"
@@ -214,7 +218,7 @@ def test_a_failed_step_shows_the_command_and_the_end_of_its_output(shim: Shim) -
 def test_a_step_that_hangs_is_ended(shim: Shim) -> None:
     shim("hang", "echo waiting for godot; exec sleep 60")
     with pytest.raises(steps.StepFailed, match=r"timed out after 0 s\n    waiting for godot"):
-        steps.run(["hang"], timeout=0.3)
+        steps.run(["hang"], timeout=0.3)  # the message rounds this to 0 s
 
 
 @pytest.mark.parametrize(

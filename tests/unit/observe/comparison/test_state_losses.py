@@ -193,6 +193,7 @@ def test_planted_loss_is_reported(fake_engine: FakeEngine, plant: Plant, field: 
 RESTART_CHANGES: dict[str, Plant] = {
     "version": change_service_field("Version", {"Index": 99}),
     "time of the last write": change_node_field("UpdatedAt", "2026-02-02T10:00:00Z"),
+    # None deletes the field. A swarm reports its default pool only after its first restart.
     "implicit default address pool": change_cluster_field("DefaultAddrPool", None),
     "leader's address": change_node_field("Status.Addr", "0.0.0.0"),
     "leader": change_node_field("ManagerStatus.Leader", True),

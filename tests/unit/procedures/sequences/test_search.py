@@ -75,6 +75,7 @@ class TestWrongModels:
     def test_newest_wins_model_is_refuted_by_a_five_step_sequence(self, new_cluster: ClusterFactory) -> None:
         """Two restored managers are a majority, so they can elect a leader that lacks the change."""
         result = search(new_cluster, MANAGERS, examples=100, model=newest_wins)
+        # The pattern's \1 requires that the same two managers are backed up and restored.
         two_managers = r"(manager\d and manager\d)"
         assert re.fullmatch(
             rf"back up {two_managers}; change \(change-1\); stop all; restore \1; start all: "
@@ -96,6 +97,7 @@ class TestWrongModels:
     def test_stored_contradiction_is_replayed_first(self, new_cluster: ClusterFactory, tmp_path: Path) -> None:
         first = search(new_cluster, MANAGERS, examples=100, model=newest_wins, database=tmp_path)
         replay = search(new_cluster, MANAGERS, examples=1, model=newest_wins, database=tmp_path, max_shrink_runs=3)
+        # No random sequence ran: the contradiction came from the database.
         assert replay.sequence_count == 0
         assert steps_of(replay) == steps_of(first)
 
