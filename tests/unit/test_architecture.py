@@ -131,6 +131,7 @@ def test_sibling_packages_have_no_import_cycles() -> None:
     imports: dict[str, set[str]] = {}
     for module in MODULES:
         for other in imports_of_module(module):
+            # Descend both paths together. The first packages that differ are the siblings.
             for importer, target in zip(parent_packages(module), parent_packages(other), strict=False):
                 if importer != target:
                     imports.setdefault(importer, set()).add(target)
@@ -139,6 +140,7 @@ def test_sibling_packages_have_no_import_cycles() -> None:
 
 
 def test_setup_needs_only_the_standard_library() -> None:
+    # Collect the package's modules, and all that they import directly or indirectly.
     visited: set[str] = set()
     todo = {name for name in MODULES if name.startswith(STANDARD_LIBRARY_ONLY)}
     assert "_internal.host.setup.__main__" in todo

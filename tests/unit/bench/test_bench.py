@@ -77,7 +77,7 @@ def test_checkout_order_alternates_between_rounds(run: Any, calls: list[tuple[st
 def test_one_checkouts_lab_is_removed_before_the_other_boots(run: Any, calls: list[tuple[str, str]]) -> None:
     run("--base=decbe5f", "--rounds=3")
     boots_and_removals = [what for _, what in calls if what in ("up", "down")]
-    assert boots_and_removals == ["up", "down"] * 6
+    assert boots_and_removals == ["up", "down"] * 6  # two checkouts in each of three rounds
 
 
 def test_only_the_current_checkout_runs_the_shell_script(run: Any, calls: list[tuple[str, str]]) -> None:
@@ -125,20 +125,22 @@ class TestPage:
         assert page.is_up_to_date()
 
     def test_only_the_figures_of_one_commit_are_shown(self) -> None:
+        """The page is rendered for one commit. A benchmark without a run of that commit is listed as not measured."""
         runs = {
             page.FLOW: self.stored_run("decbe5f", "abcdef0"),
             page.Table("demo", "--demo"): self.stored_run("1234567"),
         }
         shown, unmeasured = page.render(runs, "abcdef0").split("## Not measured at this commit")
-        assert "`make bench N=2` on 2 cores" in shown
+        assert "`make bench N=2` on 2 cores" in shown  # N is the number of rounds
         assert "decbe5f" not in shown
         assert "`make bench ARGS=--demo`" in unmeasured
+        # For the other commit, it is the main benchmark (`page.FLOW`) that was not measured.
         assert "| `make bench` |" in page.render(runs, "1234567")
 
     def test_figure_of_two_benchmarks_is_shown_once(self) -> None:
         same_run = self.stored_run("abcdef0")
         runs = {page.FLOW: same_run, page.Table("demo", "--demo"): same_run}
-        boot_median_and_range = "9.5 s (9.0 to 10.0"
+        boot_median_and_range = "9.5 s (9.0 to 10.0"  # of the two "up" times in `stored_run`
         assert page.render(runs, "abcdef0").count(boot_median_and_range) == 1
 
     def test_outdated_table_is_detected(self, monkeypatch: pytest.MonkeyPatch) -> None:

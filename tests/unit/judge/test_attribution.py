@@ -108,6 +108,7 @@ def test_every_machine_failure_blames_the_lab(simulation, cluster, failure):
 def test_only_a_user_script_may_leave_an_engine_stopped(simulation, cluster):
     """Certify and upgrade run the user's steps, which may have stopped the engine."""
     simulation.daemons["manager2"].stop(simulation.now)
+    # True means that the command blames the lab for the stopped engine.
     assert lab_blamed_by_mode(cluster) == {"scenarios": True, "certify": False, "verify": True, "upgrade": False}
 
 
@@ -135,6 +136,7 @@ def test_killed_engine_in_training_is_a_lab_failure_only_if_the_host_caused_it(
     ],
 )
 def test_crash_on_a_truncated_database_is_blamed_on_the_procedure(simulation, cluster, last_log_line, culprit):
+    """The drill fails in the same way in both rows, so only the engine's last log line decides who is blamed."""
     kill_engine(simulation, last_log_line)
     assert find_culprit([Cause.STEP_FAILED, Cause.NO_LEADER], read_drill_health(cluster)).culprit is culprit
 

@@ -57,6 +57,7 @@ class TestDrill:
         assert parsed.targets.rpo == 60
         assert parsed.variables == {"DIR": "/srv/backup", "KEEP": "7", "ALL": "true"}
         assert parsed.disasters == [Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST]
+        # A single `stack:` is deployed under the name "app".
         assert [(each.name, each.file) for each in parsed.all_stacks] == [("app", "compose.yaml")]
 
     @pytest.mark.parametrize(
@@ -184,6 +185,7 @@ class TestCompose:
     [
         ("${PORT:?set it}", "8080"),
         ("${PORT?}", "8080"),
+        # ":-" gives the default for an empty or unset variable, and "-" only for an unset one.
         ("${EMPTY:-80}", "80"),
         ("${EMPTY-80}", ""),
         ("${NO-80}", "80"),

@@ -73,6 +73,7 @@ class TestBrokenLab:
         ]
         assert not log.labs[0].in_use()
 
+        # The next scenario gets a new lab, which is reset as usual. The first five calls are those above.
         log.errors.clear()
         manager.cluster()
         assert log.calls[5:] == ["boot run-42-c0ffee-2"]

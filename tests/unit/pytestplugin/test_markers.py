@@ -78,6 +78,7 @@ def collect_in(directory: Path, *arguments: str) -> subprocess.CompletedProcess[
     ],
 )
 def test_invalid_argument_is_rejected_at_import_with_its_location(decorator: str, problem: str) -> None:
+    # IMPORTS takes three lines, so the decorator is on line 4.
     code = compile(f"{IMPORTS}{decorator}\ndef test_a(x=None): pass\n", "test_it.py", "exec")
     with pytest.raises(pytest.Collector.CollectError, match=rf"^test_it\.py:4: {re.escape(problem)}[^\n]*$"):
         exec(code, {})

@@ -97,11 +97,11 @@ def test_new_run_replaces_the_last_one_and_keeps_user_files(copy_finished_run: C
         assert (last_run.reports / name).read_text().endswith("of mine\n"), name
     # The join token in a user's file is not redacted either.
     assert "SWMTKN-1" in (last_run.reports / "transcript-interview.txt").read_text()
-    assert len(session.allure_results()) == 1
+    assert len(session.allure_results()) == 1  # the last run had two
     assert sorted(path.name for path in last_run.reports.glob("events*")) == [
         "events-gwen.jsonl",
         "events-web.jsonl",
-        "events.jsonl",
+        "events.jsonl",  # the new run's; the last run's per-worker files are gone
     ]
 
 
@@ -123,6 +123,7 @@ def test_foreign_file_with_a_report_name_is_not_replaced(tmp_path: Path, name: s
     user_file.write_text('[{"name": "mine", "messageRegex": "mine"}]')
     session = drill(tmp_path, "-k", "follower", *workers)
     assert session.status == pytest.ExitCode.USAGE_ERROR, session.text
+    # For Allure's results, the error names the whole directory.
     path_in_error = user_file.parent if user_file.parent.name == "allure-results" else user_file
     assert f"\nERROR: {path_in_error} was not written by swarmdrill" in f"\n{session.text}"
     assert read_all_files(tmp_path / "reports") == {name: b'[{"name": "mine", "messageRegex": "mine"}]'}

@@ -143,7 +143,7 @@ def test_missing_claims_file_is_a_usage_error(tmp_path: Path) -> None:
 
 def test_undefined_claim_is_rejected(tmp_path: Path, claims_file: Path) -> None:
     session = run_scenarios(tmp_path, CHECKS_CLAIMS.replace("OURS-1", "OURS-9"), f"--claims={claims_file}")
-    assert session.status == pytest.ExitCode.INTERRUPTED, session.text
+    assert session.status == pytest.ExitCode.INTERRUPTED, session.text  # pytest's status for a collection error
     assert f"claim OURS-9 is neither in reports/results/claims.toml nor in {claims_file}" in session.text
 
 

@@ -90,7 +90,7 @@ def start_positions() -> dict[str, StartPosition]:
     }
 
 
-NEWEST_STATE_WINS = "R1"
+NEWEST_STATE_WINS = "R1"  # its first verdict is on whether anybody leads, and its last on which state won
 STORED_STATES_AGREE = "R2"
 NO_NEXT_LEADER = NextLeader("", NO_LEADER)
 RunScenario = Callable[..., Mapping[str, list[Outcome]]]

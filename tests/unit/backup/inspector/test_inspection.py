@@ -83,13 +83,14 @@ def test_intact_backup_is_described_without_findings() -> None:
     assert inspection.identity.cluster_id == "swarm1"
     assert inspection.identity.role == "manager"
     assert inspection.address == "10.0.0.1:2377"
-    assert not inspection.hot
+    assert not inspection.hot  # not copied from a running engine
     assert not inspection.locked
     assert inspection.log is not None
+    # The builder's three initial entries and the service make four, all in term 2.
     assert inspection.log.last_index == 4
     assert inspection.log.last_term == 2
     assert inspection.log.committed == 4
-    assert inspection.log.snapshot == 0
+    assert inspection.log.snapshot == 0  # there is none
     assert inspection.state is not None
     (service,) = inspection.state.of_kind(ObjectKind.SERVICE)
     assert service.version == 3
@@ -114,6 +115,7 @@ class TestState:
         builder = BackupBuilder()
         builder.change(SERVICE, encode_object("s1", "kept", version=3))
         builder.change(SERVICE, encode_object("s2", "pending", version=4))
+        # "kept" is entry 4 and "pending" entry 5. The objects' versions are not log indexes.
         assert object_names(inspect_builder(builder, committed=4), ObjectKind.SERVICE) == ["kept"]
 
     def test_can_be_read_at_any_index_in_the_log(self) -> None:
@@ -121,7 +123,7 @@ class TestState:
         builder.change(SERVICE, encode_object("s1", "first", version=3))
         builder.change(SERVICE, encode_object("s2", "second", version=4))
         files = StateFiles("backup", builder.build_files(), NOW)
-        state = state_at(files, log_index=4)
+        state = state_at(files, log_index=4)  # "first" is entry 4, and "second" entry 5
         assert state is not None
         assert [each.name for each in state.of_kind(ObjectKind.SERVICE)] == ["first"]
         with pytest.raises(LookupError, match="covers only entries 0 to 5"):
@@ -129,7 +131,7 @@ class TestState:
 
     def test_starts_from_the_newest_intact_snapshot(self) -> None:
         builder = BackupBuilder()
-        builder.change(SERVICE, encode_object("s1", "old", version=3))
+        builder.change(SERVICE, encode_object("s1", "old", version=3))  # entry 4, replaced by the snapshot
         builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s3", "in the snapshot", version=3)})
         builder.change(SERVICE, encode_object("s2", "later", version=4))
         # Two newer snapshots that are unusable: one is corrupt and one is empty. Their names are TERM-INDEX.snap.
@@ -188,7 +190,7 @@ class TestKeys:
         pending_key = b"p" * 32
         builder = BackupBuilder()
         builder.write(encode_change(SERVICE, encode_object("s1", "late", version=4)), key=pending_key)
-        _, private_key = node_certificate("n1", "manager", 60)
+        _, private_key = node_certificate("n1", "manager", 60)  # only its key is needed
         builder.files[NODE_KEY] = with_headers(
             private_key,
             raft_dek=b64encode(encode_message({DATA_FIELD: DEK})),

@@ -204,7 +204,7 @@ class TestOdds:
         The backed-up state then wins only if the first candidate has the longer backup, which is one trial in three.
         """
         counts = count_outcomes(RestoreCase(managers=3, restored=2, backup_length_step=1), trials=600)
-        assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(400, abs=40)
+        assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(400, abs=40)  # two thirds of 600
 
     def test_the_same_seed_gives_the_same_counts(self) -> None:
         case = RestoreCase(managers=5, restored=3)
@@ -322,6 +322,7 @@ class TestWhileTheOthersRun:
         assert cluster.now - started < 1.1  # a heartbeat is sent every second
 
     def test_restored_follower_catches_up_under_a_new_leader(self) -> None:
+        """The old leader stops before its next heartbeat, and the new one never knew the follower's longer log."""
         cluster, leader = self.start_cluster()
         follower = next(name for name in cluster.replicas if name != leader)
         self.restore(cluster, follower, length=self.BACKUP_LENGTH)
@@ -329,7 +330,7 @@ class TestWhileTheOthersRun:
         cluster.panic_messages[leader] = "stopped, before its heartbeat"
         cluster.run(until=lambda: cluster.leader() not in ("", leader))
         cluster.settle()
-        assert cluster.leader() not in (leader, follower)
+        assert cluster.leader() not in (leader, follower)  # the follower's short log gets no vote
         assert follower not in cluster.panic_messages
         assert classify_log(cluster.replicas[cluster.leader()].log, cluster.replicas[follower].log) is ReplicaFate.ALIKE
 

@@ -89,7 +89,7 @@ def replace_the_manager_halfway():
 
 
 def add_an_encrypted_copy_of_an_old_night():
-    save(archive_path(OLD_NIGHT, "b/swarm-%F.tgz.gpg"), b"\x85" * 600, day=NIGHTS)
+    save(archive_path(OLD_NIGHT, "b/swarm-%F.tgz.gpg"), b"\x85" * 600, day=NIGHTS)  # starts like an OpenPGP message
 
 
 def fail_an_old_night_while_a_manager_has_no_backup():

@@ -98,6 +98,7 @@ def read_certificate():
 def test_fault_and_disaster_options_override_the_faults_that_the_drill_lists(
     certify, options, drill_faults, expected_faults, expected_scenarios
 ):
+    """Without options, the drill's faults and disasters both run. With either option, only what is named runs."""
     assert certify(*options, extra_yaml=f"faults: {drill_faults}\n").status == ExitStatus.GOOD
     assert certify.request.faults == expected_faults
     assert certify.scenarios == expected_scenarios
@@ -158,15 +159,17 @@ def test_certificate_says_that_no_faults_were_tested(certify):
 
 
 def test_fault_drill_uses_the_disaster_that_cannot_be_survived_without_the_backup(certify):
+    """Each restore of a fault drill follows one disaster: the most destructive of those that the drill lists."""
     certify("--fault=killed", disasters="bad-update, stack-removed")
     assert read_certificate()["faults"]["disaster"] == "stack-removed"
 
 
 def test_fault_whose_restore_never_ran_is_not_shown_as_passed(certify):
-    # The interrupted backup changed the destination, so only a restore could clear it, and none is recorded.
+    # The interrupted backup changed the destination, so only a restore could show that it did no harm.
+    # None is recorded.
     changed_files = replace(HARMLESS_FAILED_BACKUP, is_unchanged=False)
     trials = (FALSE_SUCCESS, trial(Fault.INTERRUPTED, changed_files), trial(Fault.DESTINATION_DOWN))
     status, output = certify("--fault=all", trials=trials)
-    assert status == ExitStatus.FAILED
+    assert status == ExitStatus.FAILED  # because of FALSE_SUCCESS
     assert "- fault interrupted: partly checked" in output
     assert "✓ fault destination-down: passed" in output

@@ -47,7 +47,7 @@ ALL_MOUNT_KINDS = [
     "slots:/slot",
     "nas:/nas",
     "plugin:/p",
-    "/cache",
+    "/cache",  # an anonymous volume
     "./conf:/conf:ro",
     "/mnt/up:/up",
     *SYSTEM_MOUNTS,
@@ -97,6 +97,7 @@ def test_remote_volumes_need_a_query(capsys):
     ("data", "warnings"),
     [
         ("volumes: [rows, slots], binds: [./conf], exclude: [nas, plugin, /mnt/up, 'app_db:/cache']", []),
+        # The query might read any of the service's mounts, so the only warning asks which one.
         ("queries: [{service: db, exec: ls}]", [AMBIGUOUS_QUERY_WARNING]),
     ],
     ids=["listed or excluded", "query without a volume"],
@@ -131,6 +132,7 @@ def test_an_images_volume_can_be_mounted_or_excluded(capsys, mounts, data):
 
 @pytest.mark.parametrize("mount", ["rows:/var/lib/postgres", f"rows:{DATA_PATH}/base"])
 def test_an_images_volume_outside_a_listed_one_gets_a_warning(capsys, mount):
+    """Neither mount is a parent of DATA_PATH: one only shares a prefix with it, and the other lies below it."""
     (line,) = run_check(capsys, [mount], "volumes: [rows]", image="pg:1")
     assert f"start empty in every new task: app_db:{DATA_PATH}. " in line
 

@@ -43,8 +43,8 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 
 
 MERGE_BOTH_SHARDS = ("merge", "1", "2")
-# A provider of lab machines that `can` do whatever a command requires, at normal speed (`pace`).
 HOST_WITHOUT_IMAGES = SimpleNamespace(uses_default_socket=False, docker=lambda *_, **__: "", environment=dict)
+# A provider of lab machines that `can` do whatever a command requires, at normal speed (`pace`).
 CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES)
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
 VERSION_PAIR_OPTION = PAIR_OPTIONS[0]  # --pair=FROM,TO
@@ -147,6 +147,7 @@ def test_rejected_or_interrupted_command_leaves_no_old_verdict(
 
 
 def test_merge_removes_nothing_from_its_input() -> None:
+    """The input lies inside the output directory, which a merge would clear, so the merge is rejected."""
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1/jobs/shop", "--reports-dir=1"]) == ExitStatus.BAD_REQUEST
     assert batch.document_digests(Path("1/jobs/shop")), "the job's certificate must still be there"
@@ -154,9 +155,10 @@ def test_merge_removes_nothing_from_its_input() -> None:
 
 def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None:
     run_passing_shards()
+    # A directory that does not exist may be a shard whose results were lost, so there is no verdict.
     assert main([*MERGE_BOTH_SHARDS, "typo"]) == ExitStatus.LAB_BROKE
     assert "typo: no shard is recorded" in capsys.readouterr().err
-    # A directory that has results, but was not written by a shard.
+    # A directory that has results, but was not written by a shard, is the user's mistake.
     Path("3/jobs").mkdir(parents=True)
     write_run(make_run(record(status="failed")), Path("3/results"))
     assert main([*MERGE_BOTH_SHARDS, "3"]) == ExitStatus.BAD_REQUEST
@@ -245,9 +247,10 @@ def test_future_option_changes_the_fingerprint_but_host_specific_ones_do_not(
 
     monkeypatch.setattr(module, "add_arguments", add_arguments_and_a_new_one)
     default_fingerprints = fingerprints(*argv)
+    # These options may differ between the hosts of one batch, so they are left out.
     assert fingerprints(*argv, "--timeout-scale=2", "--key=mine", "--lang=ja") == default_fingerprints
     assert fingerprints(*argv, "--new=1") != default_fingerprints
-    monkeypatch.setenv("SWARMDRILL_REGISTRY", "yes")
+    monkeypatch.setenv("SWARMDRILL_REGISTRY", "yes")  # an option also counts if it is set by its variable
     assert fingerprints(*argv) != default_fingerprints
 
 

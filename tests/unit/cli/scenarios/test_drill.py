@@ -27,7 +27,7 @@ pytestmark = pytest.mark.session
         (["-k", "all-well"], ExitStatus.GOOD),
         (["-k", "refuted"], ExitStatus.FAILED),
         (["-k", "all-well or no-lab"], ExitStatus.LAB_BROKE),
-        (["-k", "refuted or no-lab"], ExitStatus.FAILED),
+        (["-k", "refuted or no-lab"], ExitStatus.FAILED),  # a failure outranks a broken lab
         (["-k", "no-lab", "-n2"], ExitStatus.LAB_BROKE),
         # A refuted claim fails even if the scenario catches the error, skips afterwards or is marked xfail.
         (["-k", "swallowed"], ExitStatus.FAILED),
@@ -38,7 +38,7 @@ pytestmark = pytest.mark.session
         (["-k", "cancelled"], ExitStatus.INTERRUPTED),  # SIGTERM
         (["-k", "nothing is called so"], ExitStatus.BAD_REQUEST),
         (["-k", "all-well", "--no-such-option"], ExitStatus.BAD_REQUEST),
-        (["--managers=2"], ExitStatus.BAD_REQUEST),
+        (["--managers=2"], ExitStatus.BAD_REQUEST),  # an even number
         (["--collect-only"], ExitStatus.GOOD),
     ],
     ids=lambda value: " ".join(value) if isinstance(value, list) else value.name,
@@ -78,10 +78,10 @@ def test_option_with_its_default_value_overrides_a_variable(project: Path) -> No
     [
         (["mine.py"], {"test_mine", "test_plain"}),
         (["mine.py::test_mine", "-n0"], {"test_mine"}),
-        (["-k", "mine", "--tb", "short"], set()),
+        (["-k", "mine", "--tb", "short"], set()),  # no file is named: "short" is the value of --tb
         (["-k", "all-well", "-n", "0", "--maxfail", "3"], {"test_well"}),
         (["--scenario", "all-well"], {"test_well"}),
-        (["--scenario=all-well", "--deselect", "mine.py"], {"test_well"}),
+        (["--scenario=all-well", "--deselect", "mine.py"], {"test_well"}),  # here mine.py is only an option's value
         (["--swarmdrill-scenario=of-mine", "mine.py"], {"test_mine"}),
         ([], set(re.findall(r"def (test_\w+)", SCENARIOS))),
     ],
@@ -114,7 +114,7 @@ def test_syntax_error_in_a_named_file_is_a_bad_request(project: Path, workers: l
 def test_error_names_the_option_as_the_user_gave_it(
     project: Path, arguments: list[str], environment: dict[str, str], error: str
 ) -> None:
-    """The command passes options to pytest by their long names, which errors must not show instead."""
+    """The command passes --managers to pytest as --swarmdrill-managers, but errors must show what the user typed."""
     result = drill(project, *arguments, **environment)
     assert result.returncode == ExitStatus.BAD_REQUEST, result.stdout
     assert f"\nERROR: {error}" in f"\n{result.stdout}"

@@ -42,11 +42,12 @@ def statuses_by_scenario(hosts: Hosts) -> dict[str, str]:
 
 def test_results_and_reports_return_to_the_controller(hosts: Hosts) -> None:
     status, output = hosts.drill("-k", "well or no-lab", "-v")
+    # "all-well" passes, but the lab of "no-lab" breaks.
     assert status == ExitStatus.LAB_BROKE, output
     assert "Vagrant" not in output, "the controller must not need Vagrant"
     stored = hosts.stored_run()
     assert {each["name"]: each["status"] for each in stored["scenarios"]} == {"all-well": "passed", "no-lab": "broken"}
-    assert stored["run"]["parallel"] == 4
+    assert stored["run"]["parallel"] == 4  # two workers on each of two hosts
     assert sorted(stored["run"]["hosts"]) == ["alpha", "beta"]
     assert stored["run"]["host"]["system"] == "Odd 1", "the system of the fake hosts, not the controller's"
     reports = hosts.project / "reports"
@@ -61,11 +62,12 @@ def test_results_and_reports_return_to_the_controller(hosts: Hosts) -> None:
 
 
 def test_scenario_of_a_lost_host_is_rerun_and_counted_once(hosts: Hosts) -> None:
+    """ "host-goes" kills its host on the first attempt, and passes on the other host."""
     status, output = hosts.drill("-k", "well or host-goes and not later")
     assert status == ExitStatus.GOOD, output
     assert "was lost; its unfinished scenarios will be restarted on other hosts" in output
     assert sorted(each["name"] for each in hosts.stored_run()["scenarios"]) == ["all-well", "host-goes"]
-    assert hosts.junit_cases() == ["test_going", "test_well"]
+    assert hosts.junit_cases() == ["test_going", "test_well"]  # JUnit names the scenarios' test functions
 
 
 def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
@@ -106,6 +108,7 @@ def test_only_a_failing_verdict_survives_a_full_disk(
 @pytest.mark.nightly
 def test_finished_scenario_of_a_lost_host_is_not_rerun(hosts: Hosts) -> None:
     """Otherwise a refuted claim could disappear with its host."""
+    # "later" selects "host-goes-later", which fails and then kills its host in teardown.
     status, output = hosts.drill("-k", "well or later")
     assert status == ExitStatus.FAILED, output
     assert statuses_by_scenario(hosts) == {"all-well": "passed", "host-goes-later": "failed"}
@@ -113,6 +116,7 @@ def test_finished_scenario_of_a_lost_host_is_not_rerun(hosts: Hosts) -> None:
 
 
 def test_refuted_but_unfinished_scenario_is_not_rerun(hosts: Hosts) -> None:
+    """ "vanishes" refutes a claim and at once kills its host. A rerun could pass, and so hide the refutation."""
     status, output = hosts.drill("-k", "vanishes")
     assert status == ExitStatus.FAILED, output
     (record,) = hosts.stored_run()["scenarios"]
@@ -165,6 +169,7 @@ def test_losing_an_idle_host_keeps_all_results(hosts: Hosts) -> None:
 @pytest.mark.nightly
 def test_local_profile_selects_the_remote_scenarios(hosts: Hosts) -> None:
     (hosts.project / "weekly.toml").write_text("[scenarios]\nall-well = 2\n", encoding="utf-8")
+    # The profile requires two trials of all-well. The drill runs only one, so it does not meet the profile.
     status, output = hosts.drill("--profile=weekly.toml")
     assert status == ExitStatus.BAD_REQUEST, output
     assert "all-well" in output, "only one of the two required trials ran"
@@ -179,12 +184,14 @@ def test_losing_every_host_is_a_broken_lab(hosts: Hosts) -> None:
 
 @pytest.mark.nightly
 def test_results_are_kept_after_every_host_is_lost(hosts: Hosts) -> None:
+    """ "goes-last" kills the only host once "refuted" has finished. That failure outranks the lost host."""
     status, output = hosts.drill("-k", "refuted or goes-last", hosts=("alpha",))
     assert status == ExitStatus.FAILED, output
     assert [each["name"] for each in hosts.stored_run()["scenarios"]] == ["refuted"]
 
 
 def test_project_procedure_is_rejected_for_remote_hosts(hosts: Hosts) -> None:
+    """The project defines its own backup procedure in a local conftest.py, which remote hosts cannot use."""
     (hosts.project / "conftest.py").write_text("def procedure(): ...")
     status, output = hosts.drill()
     assert status == ExitStatus.BAD_REQUEST, output
@@ -199,7 +206,7 @@ def test_project_procedure_is_rejected_for_remote_hosts(hosts: Hosts) -> None:
         (["--host=alpha", "--reuse"], ExitStatus.BAD_REQUEST, "--reuse cannot be used with remote hosts"),
         (["--host=alpha", "-n4"], ExitStatus.BAD_REQUEST, "-n4 cannot be used with remote hosts"),
         (["--host=-oProxyCommand=x"], ExitStatus.BAD_REQUEST, "invalid host"),
-        (["--host=gw0"], ExitStatus.BAD_REQUEST, "host name gw0 is reserved"),
+        (["--host=gw0"], ExitStatus.BAD_REQUEST, "host name gw0 is reserved"),  # xdist's name for a worker
         (["--host=alpha", "-k", "nothing"], ExitStatus.BAD_REQUEST, "no tests ran"),
         (["--host=alpha", "--scenario=all-well", "--scenario=all-wel"], ExitStatus.BAD_REQUEST, "all-wel"),
         (["--hosts=no.toml"], ExitStatus.BAD_REQUEST, "there is no such file"),

@@ -37,11 +37,13 @@ DATABASE = {
     "volumes": [{"type": "volume", "source": "data", "target": "/data"}],
     "deploy": {"replicas": 1, "placement": {"constraints": ["node.hostname==manager1"]}},
 }
+# Settings for a drill that loses DATABASE's volume, and copies only that. No engine is stopped: no QUORUM_WARNING.
 VOLUME_DRILL = {
     "disasters": ["volumes-lost"],
     "backup": [{"run": f"rm -rf /root/data && cp -a {VOLUME_DIR} /root/data", "on": "manager1"}],
     "restore": [{"run": f"rm -rf {VOLUME_DIR} && cp -a /root/data {VOLUME_DIR}", "on": "manager1"}],
 }
+# `seed` writes the data before the backup. Each query must print the same after the restore as before.
 SEEDED_DATA = {
     "seed": [{"run": f"echo alice > {VOLUME_DIR}/users", "on": "manager1"}],
     "queries": [{"service": "db", "exec": "cat /data/users"}],
@@ -113,6 +115,7 @@ def test_cold_backup_restores(lab: SimulatedLab) -> None:
 
 
 def test_restore_that_does_nothing_fails(lab: SimulatedLab) -> None:
+    """No manager gets its state back, so the removed stack's network and service stay lost."""
     outcome = lab.drill(restore=DO_NOTHING)
 
     assert outcome.verdict == "does-not-restore"
@@ -122,6 +125,7 @@ def test_restore_that_does_nothing_fails(lab: SimulatedLab) -> None:
 
 
 def test_backup_that_leaves_docker_stopped_fails(lab: SimulatedLab) -> None:
+    """The backup never restarts manager3. A drill takes two backups, so that is found twice."""
     outcome = lab.drill(backup=[STOP, COPY_STATE, START | {"on": "manager1"}, START | {"on": "manager2"}])
 
     assert outcome.verdict == "restores-with-losses"
@@ -132,6 +136,8 @@ def test_backup_that_leaves_docker_stopped_fails(lab: SimulatedLab) -> None:
 
 
 def test_lab_failure_is_unknown_and_keeps_earlier_findings(lab: SimulatedLab) -> None:
+    """The backup changes a service, which is a finding. Then the lab loses a machine as the disaster starts."""
+
     def lose_a_machine(event: Event) -> None:
         if isinstance(event, StepStarted) and event.title.startswith("disaster:"):
             lab.world.inject_failure("manager3", MachineFailure.UNREACHABLE)
@@ -148,6 +154,7 @@ def test_lab_failure_is_unknown_and_keeps_earlier_findings(lab: SimulatedLab) ->
 
 
 def test_backup_that_changes_a_service_fails(lab: SimulatedLab) -> None:
+    """The restore works, but a backup must leave the swarm unchanged. Such a finding gives "restores-with-losses"."""
     outcome = lab.drill(backup=[LABEL_SERVICE, *COLD_BACKUP])
 
     assert outcome.verdict == "restores-with-losses"
@@ -193,6 +200,7 @@ def test_seed_step_is_titled_by_its_yaml_key_so_that_its_data_is_never_shown(lab
 
 
 def test_error_output_of_an_allowed_failure_is_kept_to_explain_the_loss(lab: SimulatedLab) -> None:
+    # The volume's name lacks the stack's prefix "app_", so `cp` fails and nothing is backed up.
     misspelled = [
         {"run": f"cp -a {VOLUME_DIR.replace('app_', '')} /root/data", "on": "manager1", "allow_failure": True}
     ]

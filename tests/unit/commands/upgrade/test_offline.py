@@ -19,7 +19,8 @@ from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import main
 
 CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
-# The documentation's example rule, `old-log-agent`.
+# The documentation's example rule, `old-log-agent`. For Docker ">=29", it matches a service with
+# `image = "*/log-agent", tag = "<4.2"`, and the match is certain if the service mounts the Docker socket.
 EXAMPLE_RULE = (ROOT / "docs/upgrade-risks.md").read_text(encoding="utf-8").split("```toml\n")[1].split("```")[0]
 # One service that mounts the Docker socket. %s is its image.
 STACK_TEMPLATE = "services:\n  app: {image: '%s', volumes: ['/run/docker.sock:/s']}\nsecrets: {key: {file: missing}}"
@@ -92,6 +93,7 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=99.0.0 --stack=agent.yaml --rules=covers.toml", 0, "Nothing is certain"),
         ("--to=100.0.0 --stack=agent.yaml --rules=covers.toml", 3, "complete only up to Docker 99.0"),
         ("--to=29.0.0 --stack=agent.yaml --rules=own.toml", 1, "✗ app (old-log-agent"),
+        # The replacement rule is about log-agent, so Traefik no longer matches.
         ("--to=29.0.0 --stack=old.yaml --rules=replace.toml", 0, "Nothing is certain"),
         # Only the target engine itself can validate a daemon.json, so without it the check is incomplete.
         ("--to=29.0.0 --stack=old.yaml --daemon-json=api.json", 3, "could not run: daemon-json"),
@@ -105,7 +107,7 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=29.0.0 --stack=old.yaml --rules=misspelt.toml", 2, "to disable; did you mean open-files-limit?"),
         ("--to=29.0.0 --stack=old.yaml --rules=invented.toml", 2, "no rule zzz to disable; the rules are"),
         ("--to=29.0.0 --stack=override.yaml", 0, "services without an image: proxy (images,"),
-        # Several rehearsals would each read the backup, but a pipe can be read only once.
+        # Several rehearsals (upgrades of a lab) would each read the backup, but a pipe can be read only once.
         ("--pair=26.1.5,28.5.2 --backup=-", 2, "- is a pipe"),
         ("--from=26.1.5 --to=28.5.2 --order=random --trials=2 --backup=-", 2, "- is a pipe"),
         ("--to=latest --stack=old.yaml", 2, "expected a version"),
@@ -153,7 +155,7 @@ def test_the_next_command_continues_with_the_same_inputs(upgrade, options, comma
 
 
 def test_variables_come_from_the_environment(upgrade, monkeypatch):
-    monkeypatch.setenv("TRAEFIK_TAG", "v3.6.1")
+    monkeypatch.setenv("TRAEFIK_TAG", "v3.6.1")  # replaces old.yaml's default, v2.11.2, which would fail
     assert upgrade("--to=29.0.0 --stack=old.yaml").status == 0
 
 
@@ -164,6 +166,7 @@ def test_variables_come_from_the_environment(upgrade, monkeypatch):
         ("postgres:16", "docker.io/library/postgres:16@sha256:0", "✗"),
         ("postgres:*", "postgres", "✗"),
         ("postgres:<17", "postgres:16.3-alpine", "✗"),
+        # The image has no tag (or, two rows below, no digest) to compare, so the match is only possible.
         ("postgres:<17", "postgres", "!"),
         ("postgres@sha256:0", "postgres:16@sha256:0", "✗"),
         ("postgres@sha256:0", "postgres:16", "!"),
@@ -178,6 +181,7 @@ def test_variables_come_from_the_environment(upgrade, monkeypatch):
         ("postgres@sha256:0", "postgres@sha256:1", None),
         ("docker.io/*", "ghcr.io/team/db:1", None),
         ("docker.io/library/*", "team/db:1", None),
+        # A wildcard matches neither the implied registry, docker.io, nor the tag.
         ("*docker*", "postgres:16", None),
         ("*alpine", "postgres:16-alpine", None),
     ],

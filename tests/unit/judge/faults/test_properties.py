@@ -98,6 +98,7 @@ FAULTY_BACKUP_CASES = {
     "exits 0 without writing": (trial(backup=replace(HARMLESS_FAILED_BACKUP, steps=EXIT_0)), ["false-success"]),
     "exits 0 with old data": (trial(backup=GOOD_BACKUP, restore=OLD_DATA_RESTORE), ["false-success"]),
     "exits 0 with no data": (trial(backup=GOOD_BACKUP, restore=EMPTY_RESTORE), ["false-success", "last-backup-lost"]),
+    # The backup admitted its failure, so getting the last good backup back is correct.
     "fails and the old data restores": (trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE), []),
     # After a failed backup, each volume may come from either that backup or the last good one.
     "fails after it completed one volume": (
@@ -207,6 +208,7 @@ INCONCLUSIVE_TRIALS = {
     "the lab failed during the restore": trial(
         backup=PARTIAL_BACKUP, restore=replace(EMPTY_RESTORE, doubts=("no disk",))
     ),
+    # The failed backup wrote a file, so only a restore could show that the last good backup is still usable.
     "changed files were never restored": trial(backup=PARTIAL_BACKUP),
     "a node could not be read": trial(backup=replace(HARMLESS_FAILED_BACKUP, swarm=swarm_with_unreadable_node())),
 }
@@ -223,6 +225,7 @@ def test_fault_that_does_not_apply_leaves_the_verdict_alone():
 
 
 def test_violation_survives_a_later_lab_failure():
+    """The lab broke before the final restore, but the failed next backup had been observed by then."""
     observed = recording(trial(next_backup=HARMLESS_FAILED_BACKUP), final_restore=None, doubts=("the lab broke",))
     assert judge_faults(observed).verdict is DrillVerdict.WITH_LOSSES
 

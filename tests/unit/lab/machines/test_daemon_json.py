@@ -24,6 +24,7 @@ def load_config_text(tmp_path: Path, text: str) -> daemon_json.DaemonConfig:
 @pytest.mark.parametrize(
     ("portable", "host_specific"),
     [
+        # Each row has keys that a lab keeps, and keys that it drops. Invalid keys are kept, for the engine to judge.
         ({"data-root": "/usr/local/docker/", "mtu": 1400}, {"hosts": ["fd://"], "tlsverify": True}),
         ({"no-such-key": 1, "live-restore": True}, {"dns": ["192.0.2.1"]}),
         ({"log-driver": "local", "log-opts": {"max-size": "1m"}}, {"log-level": "error"}),

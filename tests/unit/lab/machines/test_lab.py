@@ -237,6 +237,7 @@ class TestPlan:
             UsageProblem, match=r"was changed in lab 'run-1' \(manager2 28\.5\.2\): run `swarmdrill down`"
         ):
             make_plan(planned_lab, settings)
+        # Going back to the original version does not make the lab reusable.
         planned_lab.plan_engine(["manager2"], settings.engine, "node:26.1.5")
         assert planned_lab.changed_engines == ("manager2 26.1.5",), "the disk still holds the other engine's data"
 

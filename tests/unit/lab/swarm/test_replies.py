@@ -37,6 +37,7 @@ NO_LEADER = (
     "It's possible that too few managers are online. Make sure more than half of the managers are online."
 )
 JOIN_TOKEN = f"SWMTKN-1-{'a' * 50}-{'b' * 25}"
+# In both tables, each key names a situation, and its value is what the client prints on stderr.
 REFUSALS = {
     "a failed update": "service update paused: update paused due to failure or early termination of task x",
     "a service that is not there": "no such service: nosuch",
@@ -161,6 +162,7 @@ def test_timeout_exit_status_after_the_time_limit_counts_as_unanswered(status: i
 
 
 def test_timeout_exit_status_before_the_time_limit_is_attributed_to_the_container() -> None:
+    """After 2 of 30 s, swarmdrill's own timeout cannot have fired, so the status is that of the executed command."""
     assert classify("", command="exec web timeout 1 cat", status=124, seconds=2).exit_status == 124
     in_a_container = classify("", command="exec web sh -c 'kill -9 $$'", status=137, seconds=2)
     assert in_a_container.exit_status == 137
@@ -255,6 +257,7 @@ def test_leaderless_errors_are_recognised(stderr: str, expected: bool) -> None:
 
 
 def test_error_in_a_progress_stream_is_a_refusal() -> None:
+    """Commands that stream progress, such as `load`, print the daemon's errors without the usual prefix."""
     assert classify("archive/tar: invalid tar header", command="load --input x", status=1, seconds=2).refused("tar")
 
 
@@ -274,6 +277,7 @@ def test_killed_client_can_be_caught_as_engine_silent(status: int) -> None:
 
 
 def test_engine_silent_constructor_returns_a_daemon_silent_error() -> None:
+    """EngineSilent is the base class to catch. Calling it directly builds its usual subclass."""
     problem = EngineSilent("manager1", "node ls", stderr="no daemon")
     assert type(problem) is DaemonSilent
     assert str(problem) == "manager1: docker node ls: no daemon"

@@ -95,7 +95,7 @@ class TestClaims:
     def test_summary_counts_findings_and_runs(self) -> None:
         assert "- **Claims: 4.** 2 held, 1 refuted, 1 varies." in self.page
         assert "- **Known issues: 4.** 1 reproduced, 1 not reproduced, 1 sometimes, 1 not checked." in self.page
-        assert "- **Unexpected: 1** of 7 that were checked. [D2](#D2)." in self.page
+        assert "- **Unexpected: 1** of 7 that were checked. [D2](#D2)." in self.page  # all eight but moby#3
         assert "- **Runs with current evidence: 4**, 2025-11-10 to 2025-11-13; [all 4](#runs)." in self.page
 
     def test_matrix_cells_show_finding_counts_and_interval(self) -> None:
@@ -104,6 +104,7 @@ class TestClaims:
             "Debian's 26.1.5, containers",
             "Debian's 26.1.5, libvirt VMs",
         ]
+        # D2 is refuted on both versions, which is expected only on 20.10.5.
         assert row_cells(self.page, "[D2]")[2:4] == [
             f"[✗ refuted](#D2), 1 of 1 {INTERVAL_0_OF_1}",
             f"[✗ refuted](#D2), 1 of 1 {INTERVAL_0_OF_1} **unexpected**",

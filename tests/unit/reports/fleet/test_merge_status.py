@@ -2,16 +2,6 @@
 any shard's, and results left by an earlier run never count as current.
 
 "a" and "b" are the reports directories of two shards. A merge writes to "reports" unless told otherwise.
-
-A merge is REFUSED outright if there is nothing to merge (no shard has a usable run or a failure), or if the shards are
-from different runs. Otherwise it exits with the first of these that applies:
-
-- FAILED: a shard has a failure.
-- NO_VERDICT: a shard's results are missing, too old or incomplete, or its lab broke.
-- REFUSED: a shard stored a run, but its own command exited with that status.
-- PASSED.
-
-So an unusable shard gives REFUSED when it is merged alone, and NO_VERDICT next to a shard that passed.
 """
 
 from contextlib import suppress
@@ -28,7 +18,9 @@ from swarmdrill._internal.reports import attempts
 from swarmdrill._internal.reports.results.records import CHECKPOINTS_DIR, write_run
 
 JUNIT = "junit/scenarios.xml"
-PASSED, FAILED, REFUSED, NO_VERDICT, INTERRUPTED = 0, 1, 2, 3, 130  # exit statuses
+# swarmdrill's exit statuses. REFUSED is a request that cannot be carried out, and NO_VERDICT a run that proves nothing.
+# If shards disagree, the merge exits with the first of FAILED, NO_VERDICT, REFUSED and PASSED that applies to any.
+PASSED, FAILED, REFUSED, NO_VERDICT, INTERRUPTED = 0, 1, 2, 3, 130
 
 
 @pytest.fixture(autouse=True)
@@ -73,9 +65,13 @@ def run_fake_drill(name: str, status: str = "passed", exit_status: int = PASSED,
     ids=["failed", "refused", "no verdict", "interrupted"],
 )
 def test_merge_reflects_a_shards_exit_status(exit_status: int, merge_status: int) -> None:
+    """Every scenario passes, but shard a's command exits with an error. The merge passes that status on, except that
+    an interrupted shard counts as incomplete.
+    """
     run_fake_drill("a", exit_status=exit_status)
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == merge_status
+    # JUnit shows a failed shard as a failure, and any other problem as an error in a file of its own.
     if merge_status == FAILED:
         file, tag = JUNIT, "failure"
     else:
@@ -88,6 +84,7 @@ def test_merge_reflects_a_shards_exit_status(exit_status: int, merge_status: int
 
 @pytest.mark.parametrize("bad_option", ["--managers=x", "--lang=x", "--shard=3/2", "--hosts=absent.toml", "--engine"])
 def test_previous_run_does_not_count_for_a_command_that_failed_early(bad_option: str) -> None:
+    """Shard a passes, and is then rerun with a bad option. That leaves it without results, so only b has a verdict."""
     run_fake_drill("a")
     run_fake_drill("b")
     with suppress(SystemExit):
@@ -104,6 +101,7 @@ def test_results_stay_valid_after_drill_help() -> None:
 
 
 def test_merge_is_refused_if_the_record_of_the_last_command_is_damaged() -> None:
+    """Without that record, the stored run may be an earlier command's. No usable run is left to merge."""
     run_fake_drill("a")
     Path("a", attempts.ATTEMPT_FILE).write_text("")
     assert main(["merge", "a"]) == REFUSED
@@ -112,8 +110,8 @@ def test_merge_is_refused_if_the_record_of_the_last_command_is_damaged() -> None
 def test_old_run_is_rejected_unless_max_age_allows_it() -> None:
     run_fake_drill("a", days_ago=14)
     assert main(["merge", "a", "--max-age=3w"]) == PASSED
-    assert main(["merge", "a"]) == REFUSED
-    # The refused merge leaves nothing usable of the one before it.
+    assert main(["merge", "a"]) == REFUSED  # the default limit is 20 hours, which leaves nothing to merge
+    # The refused merge also invalidated the first one's results in "reports", so they cannot be merged further.
     assert main(["merge", "reports", "--reports-dir=c", "--max-age=3w"]) == REFUSED
     assert not Path("reports", JUNIT).exists()
 
@@ -132,12 +130,13 @@ def test_failed_shard_outranks_a_run_that_is_too_old() -> None:
 def test_merging_already_merged_results_gives_the_same_status(
     status: str, absent_shards: tuple[str, ...], exit_status: int
 ) -> None:
+    """Shards are merged into "ab", which is then merged alone. "gone" does not exist, so its verdict is missing."""
     run_fake_drill("a", status)
     run_fake_drill("b")
     for _ in range(2):  # repeating the merges must not duplicate any result
         assert main(["merge", "a", "b", *absent_shards, "--reports-dir=ab"]) == exit_status
         assert main(["merge", "ab"]) == exit_status
-    assert Path("reports", JUNIT).read_text().count("<testcase") == 2
+    assert Path("reports", JUNIT).read_text().count("<testcase") == 2  # one scenario per shard
     assert {path.name for path in Path("reports").glob("events*")} == {f"events-{run_id(n)}.jsonl" for n in (1, 2)}
 
 
@@ -157,7 +156,9 @@ def write_checkpoint(name: str, status: str, minutes_ago: int = 1, run_number: i
     ids=["recent failure", "recent pass", "recent broken lab", "day-old failure"],
 )
 def test_recent_failure_before_a_kill_is_reported_as_a_failure(status: str, minutes_ago: int, exit_status: int) -> None:
-    """A killed shard is incomplete, so it cannot pass. A recent failure in its checkpoint still counts."""
+    """A killed shard is incomplete, so it cannot pass. A failure in its checkpoint still counts, unless it is older
+    than the default --max-age of 20 hours.
+    """
     write_checkpoint("a", status, minutes_ago)
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == exit_status
@@ -168,6 +169,7 @@ def test_recent_failure_before_a_kill_is_reported_as_a_failure(status: str, minu
 def test_failure_saved_by_a_killed_drill_counts_until_a_new_drill_reuses_the_reports_dir() -> None:
     write_checkpoint("a", "failed")
     run_fake_drill("b")
+    # A failure is enough for a merge, even without a complete run, and it carries over into the next merge.
     assert main(["merge", "a", "--reports-dir=alone"]) == FAILED
     assert main(["merge", "alone", "b"]) == FAILED
     # Even a drill that is refused replaces the killed one, and leaves the shard without a verdict.
@@ -183,7 +185,7 @@ def test_only_the_newest_results_of_a_shard_count() -> None:
     write_checkpoint("a", "passed", run_number=5)
     write_checkpoint("a", "failed", run_number=6)
     assert main(["merge", "a", "b"]) == FAILED
-    # If that is from another commit, the merge is refused.
+    # If that is from another commit than b's run, the shards do not belong together, and the merge is refused.
     write_checkpoint("a", "failed", run_number=7, commit="another")
     assert main(["merge", "a", "b"]) == REFUSED
     # A later complete run replaces all checkpoints.
@@ -202,18 +204,21 @@ def test_failure_before_a_kill_appears_in_terminal_github_summary_and_export(
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == FAILED
     assert "a failed there" in capsys.readouterr().err
+    # The totals ("1 passed") count only b's scenario, so the failure must be named before them.
     text_above_totals, _, _ = Path("page.md").read_text().partition("1 passed")
     assert "a failed there" in text_above_totals
-    # Export the killed shard, and then the merged results.
+    # `export` refuses to archive a killed run, whose files may still contain secrets. It only names the failure.
     assert main(["export", "--reports-dir=a"]) == REFUSED
     assert "a failed there" in capsys.readouterr().out
-    assert main(["export"]) == PASSED  # the export itself succeeds, and mentions the merge's status
+    # The merged results have only b's complete run. Their export succeeds, and mentions that the merge failed.
+    assert main(["export"]) == PASSED
     assert "exited with status 1" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("file", [JUNIT, f"results/{run_id(1)}.json"])
 @pytest.mark.parametrize(("status", "exit_status"), [("failed", FAILED), ("passed", NO_VERDICT)])
 def test_truncated_file_is_reported_and_does_not_hide_a_failure(file: str, status: str, exit_status: int) -> None:
+    """A file of shard a is emptied, which costs a its verdict. Shard b is intact, and its scenario has `status`."""
     run_fake_drill("a")
     run_fake_drill("b", status)
     Path("a", file).write_text("")
@@ -229,8 +234,11 @@ def test_merge_sees_exit_status_and_early_failure_of_plain_pytest(
     (tmp_path / "test_bad.py").write_text("import nope\n")
     session = run_session(tmp_path, "test_bad.py", "-k", "some", "--shard=1/1", "--continue-on-collection-errors")
     assert session.status == pytest.ExitCode.TESTS_FAILED
+    # Unlike swarmdrill's FAILED, pytest's TESTS_FAILED may also mean a broken lab or, as here, an import error.
+    # No scenario failed, so the merge counts it as a missing verdict.
     assert main(["merge", str(session.reports)]) == NO_VERDICT
-    # A second session fails on a bad option, before it stores any results.
+    # A second session fails on a bad option. It supersedes the first but stores no results, so there is nothing to
+    # merge. The merge cannot tell why a run stored nothing, and calls every such run interrupted.
     run_session(tmp_path, "--shard=1/1", "--managers=x")
     assert main(["merge", str(session.reports)]) == REFUSED
     assert "a later run was interrupted" in capsys.readouterr().err

@@ -44,7 +44,7 @@ def test_every_phase_of_every_scenario_has_a_narration() -> None:
     nodes = [node for file in (ROOT / "scenarios").rglob("*.py") for node in ast.walk(ast.parse(file.read_bytes()))]
     calls = [node for node in nodes if isinstance(node, ast.Call)]
     phase_titles = {call.args[0].value for call in calls if ast.unparse(call.func) in ("phase", "trace.phase")}
-    assert len(phase_titles) > 50
+    assert len(phase_titles) > 50  # guards against a search that finds almost nothing
     assert sorted(key for key in phase_titles if narration.find_narration_by_key(key) is None) == []
 
 
@@ -72,6 +72,7 @@ def test_election_question_marks_the_winning_state_as_correct(name: str, winning
 
 
 def test_a_claim_that_varies_is_not_presented_as_a_rule() -> None:
+    """R2 held in this recording, but other runs refute it, so the ending adds a caveat to that claim alone."""
     (ending,) = pages_of_kind(RESTORE_ONE_EVENTS, PageKind.ENDING)
     claims_with_caveat = [line.split()[0] for line in ending.prose if "not true in general" in line]
     assert claims_with_caveat == ["R2"]
@@ -119,7 +120,9 @@ def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
     ],
 )
 def test_narration_is_not_chosen_by_an_incidental_word(key: str, purpose_start: str) -> None:
-    """Narrations are matched by words in a phase's title template, `key`. Each key also has a misleading word."""
+    """Narrations are matched by words in a phase's title template, `key`. Some keys have a word, such as
+    "new" or "remove", that also occurs in the pattern of another narration.
+    """
     assert narration.find_narration_by_key(key).purpose.startswith(purpose_start)
 
 

@@ -89,7 +89,7 @@ def certify(tmp_path: Path) -> Certify:
 
 def test_evidence_is_shown_line_by_line_as_text(certify: Certify) -> None:
     assert "<pre>tar: &lt;wal&gt; changed\ntwice</pre>" in page.render(certify(PASSED_TRIAL))
-    assert "<pre>" not in page.render(certify(FAILED_TRIAL))
+    assert "<pre>" not in page.render(certify(FAILED_TRIAL))  # this trial has no reasons, so no evidence
 
 
 def test_evidence_is_translated_except_for_quoted_output(certify: Certify) -> None:
@@ -101,6 +101,7 @@ def test_evidence_is_translated_except_for_quoted_output(certify: Certify) -> No
 def test_each_trial_has_a_chart_a_verdict_and_digests(certify: Certify) -> None:
     stored_json = CERTIFICATE_ADAPTER.dump_json(certify(PASSED_TRIAL, FAILED_TRIAL))
     html = page.render(CERTIFICATE_ADAPTER.validate_json(stored_json))
+    # The charts' titles give the end of each trial's last phase.
     assert re.findall(r"<title>from the first step of the restore, (.*)</title>", html) == [
         "trial 1: 9.0 s",
         "trial 2: 77.0 s",
@@ -138,6 +139,7 @@ def test_every_figure_has_median_and_range(certify: Certify, line: str) -> None:
     ("figures", "expected"),
     [
         pytest.param("1 2 >9", "2 1 >9", id="highest is a bound"),
+        # The true value behind a bound may exceed any later figure, so those become bounds too.
         pytest.param("1 >2 9", ">2 1 >9", id="median is a bound"),
         pytest.param(">1 2 9", ">2 >1 >9", id="lowest is a bound"),
         pytest.param(">2 2 2", "2 2 >2", id="a bound sorts after equal values"),

@@ -42,11 +42,15 @@ def describe_parts(root, files, **drill_keys):
 @pytest.mark.parametrize(
     ("files", "drill_keys", "parts"),
     [
+        # If a drill has one server directory or bucket and no `keep` path, the whole backup (".") is its content,
+        # whatever the files are called. Servers run on the lab's client machine.
         pytest.param(["config"], {"servers": SFTP}, [". -> sftp client /srv/restic"], id="sftp-only"),
         pytest.param(["s3/backups/x"], {"servers": S3}, [". -> s3 client backups"], id="s3-only"),
+        # The same holds with a `keep` path, if no subdirectory is named after a node or a server.
         pytest.param(
             ["config"], {"servers": S3, "keep": ["/staging"]}, [". -> s3 client backups"], id="server-wins-over-keep"
         ),
+        # A node's subdirectory is the content of the only `keep` path, or holds the file that this path names.
         pytest.param(["prod-w/a"], {"keep": ["/backup"]}, ["prod-w -> keep worker1 /backup"], id="production-hostname"),
         pytest.param(
             ["manager1/b.tar"],
@@ -54,6 +58,7 @@ def describe_parts(root, files, **drill_keys):
             ["manager1/b.tar -> keep manager1 /srv/b.tar"],
             id="single-file",
         ),
+        # With several destinations, each has its full path in the backup. An absent one (/b) is left out.
         pytest.param(
             ["manager1/srv/a/x"],
             {"keep": ["/srv/a", "/b"]},
@@ -97,6 +102,7 @@ def test_backup_size_counts_hard_links_once_and_ignores_future_times(tmp_path):
         (tmp_path / name).write_text("four")
         os.utime(tmp_path / name, (0, modified))
     (tmp_path / "link").hardlink_to(tmp_path / "old")
+    # Three names, but only two contents of four bytes. The newest time that is not in the future is that of "old".
     assert measure_backup(tmp_path) == BackupSize(files=3, bytes=8, newest_mtime=1000)
 
 
@@ -123,10 +129,10 @@ def test_node_identities_come_from_the_backup_and_missing_values_from_the_drill(
         "worker2": NodeSection(hostname="w", address="192.0.2.3"),
     }
     assert assign_identities(["manager1", "manager2", "worker1", "worker2"], declared, backed_up) == {
-        "manager1": Identity("b", "192.0.2.2"),
-        "manager2": Identity("a", "192.0.2.1"),
-        "worker1": Identity("worker1"),
-        "worker2": Identity("w", "192.0.2.3"),
+        "manager1": Identity("b", "192.0.2.2"),  # holds b's backup, whose address overrides the declared one
+        "manager2": Identity("a", "192.0.2.1"),  # the free manager
+        "worker1": Identity("worker1"),  # gets no node, and keeps its own name
+        "worker2": Identity("w", "192.0.2.3"),  # declared as w, and the drill supplies the missing address
     }
 
 
@@ -146,6 +152,7 @@ def test_production_addresses_are_routed_only_to_lab_machines():
     lab_addresses = {"manager1": "10.0.0.11", "worker1": "10.0.0.21"}
     script = identity_script("worker1", identities, lab_addresses)
     assert [each for each in script.splitlines() if "route" in each] == [
+        # worker1 reaches manager1's production address through manager1's lab address.
         "ip route replace 192.0.2.1/32 via 10.0.0.11 src 192.0.2.2"
     ]
 
@@ -170,4 +177,4 @@ def test_shrinking_disk_interrupts_the_restore(tmp_path, monkeypatch):
     with pytest.raises(LabBroken, match="Less than 2 GB"):
         restore(free_bytes=1.9e9, seconds=30)
     assert stop_calls
-    assert time.monotonic() - began < 10
+    assert time.monotonic() - began < 10  # the 30 s restore was cut short

@@ -89,8 +89,8 @@ def test_cleanup_leaves_a_running_build_alone(built_box: Box) -> None:
 
 def test_checksum_detects_damage_that_keeps_the_size(built_box: Box) -> None:
     built_box.require_intact("vmlinuz")
-    built_box.part_path("vmlinuz").write_text("CONTENT of vmlinuz")
-    assert built_box.is_complete()
+    built_box.part_path("vmlinuz").write_text("CONTENT of vmlinuz")  # same length as the original
+    assert built_box.is_complete()  # it does not compare checksums
     with pytest.raises(LabBroken, match="vmlinuz is damaged: remove"):
         built_box.require_intact("vmlinuz")
 

@@ -142,6 +142,7 @@ def test_an_unambiguous_version_is_resolved(name):
 
 
 def test_dockers_own_build_is_selected_although_debian_has_the_version(tmp_path, monkeypatch):
+    """The built-in 28.5.2 is Debian's package. The suffix "+docker" asks for the one from Docker's repository."""
     monkeypatch.setattr(locations, "state_directory", lambda: tmp_path)
     release = releases.find_release(releases.resolve_version("28.5.2+docker"))
     assert release.name == "28.5.2+docker"
@@ -150,7 +151,7 @@ def test_dockers_own_build_is_selected_although_debian_has_the_version(tmp_path,
     assert "containerd.io=1.*" in release.packages
     releases.remember_release(release)
     assert releases.known_releases() == {**BUILT_IN, "28.5.2+docker": release}
-    assert releases.resolve_version("28") == "28.5.2"
+    assert releases.resolve_version("28") == "28.5.2"  # a prefix still selects the built-in one
 
 
 def test_prefix_selects_a_previously_used_engine_only_if_it_is_unique(tmp_path, monkeypatch):

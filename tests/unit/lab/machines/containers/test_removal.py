@@ -185,6 +185,7 @@ class TestLab:
         ]
 
     def test_without_a_directory_everything_with_the_lab_id_is_removed(self, populated_engine: FakeEngine) -> None:
+        """Only the id is compared here, so even the container `derived` is removed."""
         Containers(host()).remove_lab("run-1", None)
         assert populated_engine.removed() == [
             f"rm --force --volumes derived other-directory {NODE_NAME}",

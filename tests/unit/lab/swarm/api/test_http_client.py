@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.swarm.api.lists import CONFIGS
 from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.replies import EngineRefused, EngineSilent
 
-CONFIG_LIST = b'[{"ID": "c1", "Spec": {"Name": "page", "Data": "c2VjcmV0"}}]'
+CONFIG_LIST = b'[{"ID": "c1", "Spec": {"Name": "page", "Data": "c2VjcmV0"}}]'  # the data is "secret" in base64
 NO_LEADER = b'{"message": "rpc error: The swarm does not have a leader."}'
 SetResponse = Callable[[bytes], None]
 
@@ -96,6 +96,7 @@ def test_rows_and_trace_event_have_only_the_selected_columns(
 
 
 def test_config_is_posted_without_a_client(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The config is created by an HTTP request, without starting the docker command-line client."""
     posted = []
 
     def post(_socket: Path, resource: str, document: object, *, timeout: float) -> http_client.ApiResponse:
@@ -115,7 +116,7 @@ def test_refusal_has_the_daemons_message(
         EngineRefused, match=r"manager1: docker config ls: Error response from daemon: rpc error: The sw"
     ):
         engine.listed(CONFIGS).rows()
-    assert command_events[0].exit_status == 1
+    assert command_events[0].exit_status == 1  # as the docker client would exit
 
 
 @pytest.mark.parametrize(
