@@ -105,7 +105,7 @@ def test_invalid_segment_name_is_rejected() -> None:
 def test_a_flipped_byte_is_damage_in_every_segment(segment_number: int) -> None:
     files = three_segment_log().files()
     content = bytearray(files[segment_number].content)
-    content[150] ^= 0xFF
+    content[150] ^= 0xFF  # an arbitrary byte within the records
     files[segment_number] = replace(files[segment_number], content=bytes(content))
     with pytest.raises(DamagedLog) as caught:
         read_log(files)
@@ -114,6 +114,7 @@ def test_a_flipped_byte_is_damage_in_every_segment(segment_number: int) -> None:
 
 
 def test_segments_of_different_logs_fail_the_checksum() -> None:
+    """A segment continues the checksum of the previous one. Entries of another size give another checksum."""
     other = LogBuilder()
     other.entries(term=1, indexes=range(1, 4), size=41)
     other.cut()
@@ -163,6 +164,7 @@ def test_a_record_of_an_unknown_kind_is_damage() -> None:
 
 
 def test_prefix_is_complete_only_with_its_end_marker() -> None:
+    """`has_all_records` tells whether the start of a file (a prefix) already includes the end of its records."""
     record = frame_record(encode_message({1: 2, 3: b"x" * 100}))  # the protobuf fields type (an entry) and data
     end_marker = bytes(8)  # a record length of zero
     assert has_all_records(record + end_marker)
@@ -226,7 +228,10 @@ def test_garbage_after_the_log_is_ignored() -> None:
 
 
 def test_search_for_lost_records_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every 16 bytes of the garbage look like the start of a large record."""
+    """Every 16 bytes of the garbage look like the start of a large record.
+
+    Once the search has parsed `_MAX_PARSED_BYTES`, it accepts the next candidate unchecked, and so reports a loss.
+    """
     monkeypatch.setattr(wal, "_MAX_PARSED_BYTES", 1 << 20)
     builder = LogBuilder()
     builder.entries(term=1, indexes=range(1, 4))

@@ -29,6 +29,7 @@ OLD = Trial("old state", {"first candidate": "manager2 (old log)", "terms": "2,2
         (15, 148, 0.95, (0.0624, 0.1605)),
         (0, 20, 0.95, (0.0, 0.1611)),
         (1, 29, 0.95, (0.0061, 0.1718)),
+        # The mirror image of 0 of 20, and no trials at all.
         (20, 20, 0.95, (0.8389, 1.0)),
         (0, 0, 0.95, (0.0, 1.0)),
     ],
@@ -51,6 +52,7 @@ def test_wilson_matches_published_intervals(
     ],
 )
 def test_exact_p_matches_binom_test(successes: int, trials: int, share: float, p: float) -> None:
+    """`share` is the assumed probability of success in each trial, and `p` the two-sided p-value."""
     assert exact_p_value(successes, [share] * trials) == pytest.approx(p, abs=5e-5)
 
 
@@ -126,6 +128,7 @@ def test_distribution_without_trials_is_empty() -> None:
 
 def test_missing_factor_gets_a_placeholder_value() -> None:
     table = count_outcomes(SCENARIO, [Trial("x", {"leader": "manager1"}), Trial("y", {}), Trial("y", {})]).table_lines()
+    # The more frequent outcome, y, comes first.
     assert table == ["leader        y  x", "  (not said)  2  0", "  manager1    0  1"]
 
 

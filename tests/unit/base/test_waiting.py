@@ -98,7 +98,7 @@ def test_timeout_reports_the_last_reason_and_details(fake_time: FakeClock) -> No
         "timed out waiting until a leader (3.0 s); last seen: no quorum\n  manager1 says no leader\n  manager2 says "
         "no leader"
     )
-    assert call_times == [pytest.approx(1003)]
+    assert call_times == [pytest.approx(1003)]  # once, 3 s after the clock's start at 1000
 
 
 def test_timeout_without_details_is_one_line(fake_time: FakeClock) -> None:
@@ -121,7 +121,7 @@ def test_pauses_grow_to_a_cap_and_stop_at_the_timeout(fake_time: FakeClock) -> N
     assert pauses[0] == FIRST_POLL_SECONDS
     assert pauses == sorted(pauses)
     assert max(pauses) == MAX_POLL_SECONDS
-    assert pauses[:4] == pytest.approx([0.05, 0.075, 0.1125, 0.16875])
+    assert pauses[:4] == pytest.approx([0.05, 0.075, 0.1125, 0.16875])  # each is 1.5 times the previous one
     assert sum(pauses) + last == pytest.approx(10)
 
 
@@ -178,6 +178,7 @@ class TestRequireStable:
             require_stable(message("no orphans"), lambda: Done(message("6 tasks")), seconds=2)
             == "6 tasks; checked 5 times in 2 s"
         )
+        # Five polls, at 0, 0.5, 1, 1.5 and 2 s, have four pauses between them.
         assert fake_time.slept == pytest.approx([MAX_POLL_SECONDS] * 4)
         assert [event.pause for event in events if isinstance(event, Waiting)] == fake_time.slept
         assert [event.title for event in events if isinstance(event, StepStarted)] == ["no orphans, for 2 s"]
@@ -202,6 +203,7 @@ class TestRequireStable:
             require_stable(message("no orphans"), changes_after_2_seconds, seconds=2)
 
     def test_slow_poll_does_not_replace_the_final_one(self, fake_time: FakeClock) -> None:
+        """The first poll begins before the 2 s are over and ends after them. One more must begin after them."""
         poll_times = []
 
         def slow() -> Answer[str]:

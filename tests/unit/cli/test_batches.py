@@ -12,7 +12,6 @@ The exit statuses are GOOD (all jobs passed), FAILED (a job failed), BAD_REQUEST
 - A job's documents are its certificate files.
 - A stale shard is too old to count, or was superseded by a later attempt to run it.
 - A profile is a file that lists the jobs that a batch must have.
-- A matrix is a batch of upgrades, and a no-go is an upgrade that fails.
 """
 
 import json
@@ -62,7 +61,7 @@ def test_each_shard_prints_the_same_partition(capsys: Capture) -> None:
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.GOOD
-    partition_id = batch.read(Path("1")).shard.partition
+    partition_id = batch.read(Path("1")).shard.partition  # from the record that shard 1 left in its directory
     partition = f"partition {partition_id}\n  1/2: shop\n  2/2: blog, wiki\n"
     assert capsys.readouterr().out.count(partition) == 2
 
@@ -120,7 +119,7 @@ def test_bad_verdict_fails_the_batch_but_stops_no_other_job(
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == status
     assert main(["merge", "1", "2"]) == status
-    assert batch.read(Path("2")).ended["wiki"].status == ExitStatus.GOOD
+    assert batch.read(Path("2")).ended["wiki"].status == ExitStatus.GOOD  # wiki shares shard 2 with blog, and still ran
 
 
 @pytest.mark.parametrize(
@@ -138,7 +137,8 @@ def test_old_certificate_does_not_count_for_a_job_that_wrote_none(
 ) -> None:
     """A first run leaves a certificate. In the second, the job's process exits with `job_exit` and writes nothing.
 
-    Without a new certificate, even the statuses 0 (passed) and 1 (failed) are no verdict.
+    Without a new certificate, even the statuses 0 (passed) and 1 (failed) are no verdict (LAB_BROKE).
+    `batch_status` is the exit status of the second run, and `merge_status` that of merging its directory.
     """
     argv = ["certify", BLOG_DRILL, "--shard=1/1", "--reports-dir=1"]
     assert main(argv) == ExitStatus.GOOD
@@ -151,6 +151,7 @@ def test_old_certificate_does_not_count_for_a_job_that_wrote_none(
 def test_drills_have_separate_histories(verdicts: Verdicts) -> None:
     verdicts["blog"] = DOES_NOT_RESTORE
     assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED
+    # shop's pass does not make up for blog's failure.
     assert main(["certificates", "--max-age=26h"]) == ExitStatus.FAILED
     assert main(["history"]) == ExitStatus.GOOD
     history = Path("reports/history/history.json").read_text()
@@ -175,6 +176,7 @@ def test_missing_shard_fails_the_merge_until_it_has_run() -> None:
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     # A merge without a verdict writes the reasons as JUnit errors, so that CI shows them.
+    # There are three: the directory without a record, and its two missing jobs.
     assert 'errors="3"' in Path("reports/junit/no-verdict.xml").read_text()
     # Once the shard has run, the merge passes and removes those JUnit errors.
     assert run_shard(2) == ExitStatus.GOOD
@@ -275,6 +277,7 @@ def test_job_that_the_profile_requires_but_the_batch_lacks_fails_each_shard_and_
 def test_profile_applies_even_with_a_single_drill_file(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     monkeypatch.setenv("SWARMDRILL_PROFILE", "nightly.toml")
     write_profile("blog", "wiki")
+    # The profile requires blog and wiki, so blog alone is rejected.
     assert main(["certify", BLOG_DRILL]) == ExitStatus.BAD_REQUEST
     assert "requires the job wiki" in capsys.readouterr().err
     assert main(["certify", BLOG_DRILL, WIKI_DRILL]) == ExitStatus.GOOD
@@ -282,6 +285,7 @@ def test_profile_applies_even_with_a_single_drill_file(monkeypatch: pytest.Monke
 
 
 def test_matrix_plan_is_rejected_if_it_lacks_a_pair_of_the_profile(capsys: Capture) -> None:
+    """A matrix is a batch of upgrades. The profile requires another version pair than --from and --to give."""
     profile_option = write_profile("26.1.5-to-20.10.5")
     assert main(["upgrade", "--plan", profile_option, "--from=26.1.5", "--to=28.5.2"]) == ExitStatus.BAD_REQUEST
     assert "requires the job 26.1.5-to-20.10.5" in capsys.readouterr().out
@@ -323,7 +327,10 @@ def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts,
 def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
-    """Two version pairs are each upgraded in two random orders (seeds). One of the four jobs fails."""
+    """A matrix is a batch of upgrades: here two version pairs, each in two random orders (seeds).
+
+    One of the four jobs is a no-go, that is, its upgrade fails.
+    """
     commands = []
 
     def run_fake_job(command: Sequence[str]) -> int:

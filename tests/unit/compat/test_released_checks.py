@@ -53,6 +53,7 @@ def phase_waits(course, cluster):
 
 
 def test_way_back_records_each_phase_that_it_reaches(phase_waits, cluster):
+    # `phase_waits` is a `WayBack`: each of its waits returns whether that phase of the recovery was reached.
     assert phase_waits.managers() == cluster.managers
     # Each key is the name under which that method records its phase. The waits run in this order.
     is_reached_by_phase = {
@@ -84,6 +85,7 @@ def test_machine_list_helpers_omit_a_down_node_and_put_the_leader_first(cluster,
     stopped = cluster.followers()[0]
     stopped.stop_docker()
     fake_time.sleep(60)  # long enough for the swarm to mark the node as down
+    # `active` and `led_first` each return a view of the cluster: without down nodes, and with the leader first.
     omitted_machines = set(cluster.machines) - set(active(cluster).machines)
     assert omitted_machines == {stopped}
     first_machine, *_ = led_first(cluster).machines
@@ -156,7 +158,7 @@ def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
 def test_unreachable_machine_makes_the_verdict_unknown(course, monkeypatch):
     """The health report shows no problem, so the only cause is that manager3 did not answer."""
     monkeypatch.setattr("swarmdrill.compat.judging.read_drill_health", lambda *_, **__: LabHealth(()))
-    course.found = [Reason(Cause.NO_LEADER, said("no leader"))]
+    course.found = [Reason(Cause.NO_LEADER, said("no leader"))]  # the drill's findings
     # `docker` lists Docker's own failures, and `reached` the machines that answered.
     unknown_causes = list(doubts(course, Costs(), docker=(), reached=["manager1", "manager2"]))
     assert unknown_causes == ["manager3 cannot be reached"]

@@ -118,6 +118,7 @@ def test_json_output_keeps_its_released_fields(name, command, status, monkeypatc
 
 
 def test_released_backup_fingerprint_matches_only_its_backup(monkeypatch):
+    """`--compare` checks an archive against the digest in status.json, and exits with 1 if it differs."""
     monkeypatch.chdir(RELEASED)
     assert read_released("status.json")["statuses"][0]["digest"] == FINGERPRINT
     assert main(["inspect", "--compare=status.json", "backup.tar.gz"]) == 0
@@ -156,7 +157,8 @@ def test_roster_is_read_without_loss(tmp_path, monkeypatch):
 def test_bundle_index_is_read_without_loss(monkeypatch):
     with zipfile.ZipFile(RELEASED / "bundle.zip") as archive:
         index = json.loads(archive.read("bundle.json"))
-    monkeypatch.setattr("platform.machine", lambda: index["processor"])
+    monkeypatch.setattr("platform.machine", lambda: index["processor"])  # act as a host of the bundle's architecture
+    # The parsed index does not keep its format number, so add that for the comparison.
     assert_preserved(index, {"format": 1, **to_jsonable_python(contents.checked(RELEASED / "bundle.zip"))})
 
 

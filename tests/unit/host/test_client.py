@@ -67,6 +67,7 @@ def test_pinned_client_is_used_after_path_changes(pin_link: Path, install_progra
 
 
 def test_first_client_in_path_is_used_without_a_pin(pin_link: Path, install_program: Shim) -> None:
+    # With no client at all, the path is the bare name and the version is empty.
     assert client.client_path() == "docker"
     assert client.probe_client(client.client_path()) == DockerClient("docker", "")
     program = install_program("docker", version_script("26.1.5"))
@@ -88,9 +89,9 @@ def test_deleted_client_is_no_longer_used(pin_link: Path, install_program: Shim,
 
 def test_old_and_broken_clients_are_skipped(pin_link: Path, install_program: Shim, tmp_path: Path) -> None:
     install_program("docker", version_script("20.10.24"))
-    prepend_client(tmp_path / "old", "19.3.1")
+    prepend_client(tmp_path / "old", "19.3.1")  # listed, but too old to be pinned
     broken = prepend_client(tmp_path / "broken", "29.0.0")
-    broken.write_text("#!/bin/sh\nexit 1\n", encoding="utf-8")
+    broken.write_text("#!/bin/sh\nexit 1\n", encoding="utf-8")  # not even listed
     assert [each.version for each in client.find_clients()] == ["19.3.1", "20.10.24"]
     assert client.check_any_client() == tools.ToolStatus("20.10.24")
     engine.pin_client()
@@ -99,7 +100,7 @@ def test_old_and_broken_clients_are_skipped(pin_link: Path, install_program: Shi
 
 def test_client_in_a_symlinked_directory_is_listed_once(pin_link: Path, install_program: Shim, tmp_path: Path) -> None:
     install_program("docker", version_script("20.10.24"))
-    (tmp_path / "bin").symlink_to(tmp_path / "debian")
+    (tmp_path / "bin").symlink_to(tmp_path / "debian")  # the directory of `install_program`
     os.environ["PATH"] += f"{os.pathsep}{tmp_path / 'bin'}"
     assert [each.version for each in client.find_clients()] == ["20.10.24"]
 

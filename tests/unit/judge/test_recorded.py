@@ -99,6 +99,7 @@ def clock(fake_time, monkeypatch):
     return fake_time
 
 
+# A wait polls `observe_basics`. Here that gives the whole observation, so `add_details` has nothing to add.
 def fake_observer(observe):
     """Return an observer that gets each observation by calling `observe`."""
     cluster = Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True)
@@ -176,7 +177,7 @@ def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots_rerun, r
     assessment = assess(Baseline(before), with_web_service(before, rerun=task_runs[:slots_rerun]))
     assert [each.cause for each in assessment.failures] == causes
     is_not_checked = "service/app_web" in [each.what for each in assessment.not_checked]
-    assert is_not_checked == (restart_delay > 60)
+    assert is_not_checked == (restart_delay > 60)  # true for the rows with 3600 s
 
 
 @pytest.mark.parametrize(
@@ -187,7 +188,10 @@ def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots_rerun, r
     ],
 )
 def test_traffic_that_worked_only_within_a_node_is_not_required_between_nodes(healthy, target, causes):
-    """The baseline has only a ping from manager1 to itself. Later, a ping from manager1 to `target` fails."""
+    """The baseline has only a ping from manager1 to itself. Later, a ping from manager1 to `target` fails.
+
+    Only a kind of path that worked at the baseline is required, so the failed ping to worker1 is no finding.
+    """
     path = NetworkPath(network="back", kind="ping", source="manager1", target="manager1", service="app_web", works=True)
     before = replace(healthy.observation, paths=(path,))
     failed_path = replace(path, target=target, works=False)
@@ -224,6 +228,7 @@ def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
         the web service is down        not-serving       fatal      the deadline
         service discovery is split     discovery-split   loss       the deadline
 
+    Fatal is worse than loss, and a fault is final once the wait no longer expects it to heal.
     So once the stopped engine is final, the wait continues for the web service, but not for discovery.
     It must end at about `ends_at`, with `causes` as its failures.
     """
@@ -245,7 +250,7 @@ def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
     observer = fake_observer(observe_basics)
     assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess()
     assert [each.cause for each in assessment.failures] == causes
-    assert ends_at <= clock.now - began_at < ends_at + 6  # simulated seconds
+    assert ends_at <= clock.now - began_at < ends_at + 6  # simulated seconds; the margin allows for polling
 
 
 @pytest.mark.parametrize("starts_at", [3.3, 4.1, 45.2, 70.7])
@@ -317,7 +322,7 @@ def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_fo
     ],
 )
 def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable_for, causes):
-    """Every task has run for 30 s. `stable_for` is the drill file's `judge.stable_for`."""
+    """Every task has run for 30 s. The drill file's `judge.stable_for` is how long a task must have run."""
     services = {}
     for name, service in healthy.observation.services.items():
         tasks = tuple(replace(task, seconds=30) for task in service.running)

@@ -135,7 +135,8 @@ def test_unsupported_steps_report_setups_error_and_others_still_run(host: FakeHo
     assert [each.status for each in night.steps] == ["not possible", "not possible", "as expected"]
     assert night.steps[0].reason == "`make setup PROVIDER=libvirt`: libvirtd cannot be had here: no root"
     assert not night.has_failed
-    assert not night.is_complete
+    assert not night.is_complete  # a step that is not possible is no failure, but leaves a gap
+    # `make setup` runs once per provider, and then only the command of the Docker step.
     assert [command[-1] for command in host.commands] == ["PROVIDER=libvirt", "PROVIDER=docker", "step"]
 
 
@@ -171,7 +172,7 @@ def test_written_record_matches_the_schema(host: FakeHost, tmp_path: Path) -> No
     schema = json.loads(record.SCHEMA_FILE.read_text(encoding="utf-8"))
     Draft202012Validator(schema).validate(stored)
     assert stored["commit"] == NEW_RECORD.commit
-    stored["steps"][0]["status"] = "passed"
+    stored["steps"][0]["status"] = "passed"  # a control: the valid status is "as expected"
     assert not Draft202012Validator(schema).is_valid(stored)
 
 
@@ -237,7 +238,7 @@ class TestPage:
 
     def test_page_starts_with_each_steps_latest_result(self, host: FakeHost) -> None:
         """If the newest run was interrupted before a step, the result comes from an older run."""
-        passed = run_night(host, unit=step(), lab=step())
+        passed = run_night(host, unit=step(), lab=step())  # on 2026-11-25, the date of NEW_RECORD
         host.exit_status = 1
         failed = dataclasses.replace(run_night(host, unit=step()), id="20261126T090000Z-abcdef0")
         interrupted = dataclasses.replace(

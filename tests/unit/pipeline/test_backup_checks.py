@@ -71,6 +71,7 @@ def backups_with_files(*files: BackupFile) -> Mapping[str, MachineBackup]:
 def test_watcher_logs_reveal_hot_copies_and_quorum_loss(
     activity: backup_checks.EngineActivity, expected: Sequence[Cause]
 ) -> None:
+    """The backup runs from second 100 to 200. The quorum is lost whenever two of the three managers are down."""
     assert causes(backup_checks.check_engine_stops(activity, MANAGERS, BEGAN, ENDED)) == expected
 
 
@@ -90,6 +91,7 @@ def staggered_restarts(*, interval: float, downtime: float) -> backup_checks.Eng
         pytest.param(
             staggered_restarts(interval=9, downtime=5), ["manager2", "manager3"], id="restarts do not overlap"
         ),
+        # manager1 is up again at 111.5. By then manager2 has stopped (111), but manager3 has not (112).
         pytest.param(staggered_restarts(interval=1, downtime=1.5), ["manager3"], id="each overlaps only with the next"),
         pytest.param(
             {"manager1": [(1, "up")], "manager2": [(110, "down"), (112, "up")], "manager3": [(1, "up")]},
@@ -102,7 +104,10 @@ def staggered_restarts(*, interval: float, downtime: float) -> backup_checks.Eng
 def test_starting_a_restored_manager_while_others_still_run_is_reported(
     activity: backup_checks.EngineActivity, expected: Sequence[str]
 ) -> None:
-    """`expected` names the managers that were still running when the first restored one started."""
+    """`expected` names the managers that were still running when the first restored one started.
+
+    They still have the newer state, which would win over the restored one. The restore begins at second 100.
+    """
     findings = list(backup_checks.check_restart_order(activity, MANAGERS, BEGAN))
     still_running_per_finding = [each.text.args["others"] for each in findings]
     assert still_running_per_finding == ([tuple(expected)] if expected else [])
@@ -190,6 +195,7 @@ def test_the_most_severe_cause_decides_the_verdict() -> None:
         return derive_verdict(Reason(each, message("any text")) for each in failures)
 
     assert verdict_of() is DrillVerdict.RESTORES
+    # HOT_COPY and QUORUM_LOST are only warnings, STALE_BACKUP is a loss, and NOT_SERVING is fatal.
     assert verdict_of(Cause.HOT_COPY, Cause.QUORUM_LOST) is DrillVerdict.RESTORES
     assert verdict_of(Cause.HOT_COPY, Cause.STALE_BACKUP) is DrillVerdict.WITH_LOSSES
     assert verdict_of(Cause.STALE_BACKUP, Cause.NOT_SERVING) is DrillVerdict.DOES_NOT
@@ -227,6 +233,10 @@ def raft_position(last: int, commit: int) -> StartPosition:
 def test_copies_from_different_raft_positions_are_reported(
     last_and_commit: list[tuple[int, int]], managers_ahead: Sequence[str]
 ) -> None:
+    """Each pair is one manager's last log index and commit index, starting with manager1.
+
+    A manager is reported if it has committed entries that a majority lacks, because an election may discard them.
+    """
     positions = {f"manager{number}": raft_position(*each) for number, each in enumerate(last_and_commit, 1)}
     findings = list(backup_checks.check_log_positions(positions))
     assert [(each.cause, each.machine) for each in findings] == [

@@ -104,13 +104,14 @@ def test_unobserved_time_neither_misses_nor_meets_a_target():
     ],
 )
 def test_upgrade_reports_a_long_gap_in_monitoring(text, is_reported):
-    """A long gap could hide an outage. Next to an outage it is expected: a node being replaced cannot be reached."""
+    """A gap of over 5 s could hide an outage. Next to one it is expected: a node being replaced is unreachable."""
     monitor = monitor_with(management_samples=parse_samples(text))
     unmonitored = load.find_unmonitored_targets(monitor, until=9)
     assert bool(unmonitored) is is_reported
 
 
 def test_one_node_down_is_degraded_and_all_nodes_down_is_an_outage():
+    """Node a fails in seconds 1 to 3, and node b in 3 to 5. Both fail only in second 3."""
     measured = measure_recovery_costs(
         monitor_with(exec_samples={"web on a": parse_samples(".xxx....."), "web on b": parse_samples("...xxx...")}),
         required_responses={"web": 2},

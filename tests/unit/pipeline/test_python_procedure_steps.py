@@ -17,6 +17,7 @@ from swarmdrill._internal.pipeline.execution.steps import StepRunner
 from swarmdrill._internal.pipeline.request.drill_file import Drill, read_drill
 
 DRILL = Drill(version=1, stack="compose.yaml", procedure="nightly")
+# The backup's directory, and a manifest of its files for each machine.
 BACKUP = Backup("/srv/backup", {"manager1": {"state.json": "1"}, "manager2": {"state.json": "2"}})
 
 
@@ -114,6 +115,7 @@ def test_exception_is_a_failed_step(
     ],
 )
 def test_lab_failure_is_not_a_failed_step(make_procedure: Callable[..., Any], problem: Exception) -> None:
+    """One machine's lab error is enough, even if another machine only had a failed command."""
     procedure, _, _ = make_procedure(callback_that_raises(problem))
     with pytest.raises(type(problem), match="no route"):
         procedure.backup(fake_roles())
@@ -127,6 +129,7 @@ def test_command_timeout_is_a_step_timeout_not_a_lab_failure(make_procedure: Cal
 
 
 def test_backup_is_keyed_by_the_names_of_replacement_machines(make_procedure: Callable[..., Any]) -> None:
+    """manager4 replaces manager2 before the restore, so it gets manager2's manifest."""
     procedure, user_procedure, _ = make_procedure()
     procedure.backup(fake_roles())
     procedure.restore(fake_roles(["manager1", "manager4"], predecessors={"manager4": ("manager2", "10.0.0.3")}))
@@ -178,6 +181,7 @@ def test_zero_exit_is_a_successful_step(make_procedure: Callable[..., Any]) -> N
 
 
 def test_full_host_disk_is_a_lab_failure(make_procedure: Callable[..., Any]) -> None:
+    """An OSError comes from the host that runs the drill. A full disk on a node would be a CommandFailed."""
     procedure, _, _ = make_procedure(callback_that_raises(OSError(errno.ENOSPC, "No space left on device")))
     with pytest.raises(LabBroken, match="operating system error"):
         procedure.backup(fake_roles())

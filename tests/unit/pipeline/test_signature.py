@@ -57,6 +57,7 @@ def test_envelope_with_any_changed_byte_is_rejected(key: Path, envelope: bytes) 
         changed = bytearray(envelope)
         position = rng.randrange(len(envelope) - 1)  # any byte but the final newline
         changed[position] ^= rng.randrange(1, 256)
+        # Only the base64 alphabet changed, which is allowed.
         if changed.translate(URL_SAFE) == envelope.translate(URL_SAFE):
             continue
         with pytest.raises(signature.NotAuthentic):
@@ -105,7 +106,7 @@ def test_co_signed_envelope_verifies_with_each_key_until_its_payload_changes(
     for each in (public_key_for(key), auditor_key):
         statement = signature.verify_envelope(json.dumps(dsse_envelope.to_dict()).encode(), each)
         assert statement.key_id == signature.key_id(each)
-    # The auditor signs a changed payload, which must invalidate the original signature.
+    # The auditor signs a changed payload, for which the first key's signature is no longer valid.
     dsse_envelope.payload = dsse_envelope.payload.replace(b"restores", b"unknown")
     dsse_envelope.sign(signer)
     with pytest.raises(signature.NotAuthentic, match="does not match"):

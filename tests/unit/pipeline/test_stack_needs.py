@@ -72,6 +72,7 @@ def project(tmp_path):
 
 
 def test_bind_content_comes_only_from_the_project(project, tmp_path):
+    """The link is listed but not followed. Paths that lead outside the project have no content."""
     site = project / "site"
     assert binds.read_bind("./site/", project).content == (site, site / "index", site / "link")
     for outside in ("../private/", f"{tmp_path}/private/", "./site/link/", "./site/link/key"):
@@ -80,6 +81,7 @@ def test_bind_content_comes_only_from_the_project(project, tmp_path):
 
 def test_bind_content_above_the_size_limit_is_reported(project, monkeypatch):
     monkeypatch.setattr(binds, "MAX_MEGABYTES", 0)
+    # `substitution` is the report's note on what the lab mounts in place of the real content.
     assert "exceeds" in binds.read_bind("./site/", project).substitution
 
 
@@ -121,6 +123,7 @@ def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
     ("error", "permanent_if_nodes_alike", "permanent_if_nodes_differ"),
     [
         ("no suitable node (scheduling constraints not satisfied on 3 nodes)", True, True),
+        # The unavailable node may return and satisfy the constraints.
         ("no suitable node (scheduling constraints not satisfied on 2 nodes; 1 node not available)", False, False),
         ("invalid mount target, must be an absolute path: d:/d", True, True),
         ("No such image: shop:1", True, False),

@@ -73,6 +73,7 @@ def called_name(call: ast.Call) -> str:
     return ast.unparse(call.func).split(".")[-1]
 
 
+# Rule 1: docker runs only through `Engine`.
 def direct_docker_commands(source: str) -> list[str]:
     """Return the docker commands passed to a shell, directly or through variables."""
     tree = parse(source)
@@ -172,6 +173,7 @@ def imports_whales(source: str) -> bool:
     return any(module.split(".")[0] == "python_on_whales" for module in modules)
 
 
+# Rule 2: only listed modules scale timeouts.
 def scales_timeouts(source: str) -> bool:
     """Return whether the source scales a timeout itself with `clock.seconds(...)`."""
     return any(
@@ -179,6 +181,7 @@ def scales_timeouts(source: str) -> bool:
     )
 
 
+# Rule 3: machines are compared with `==`.
 def compared_by_identity(source: str) -> list[str]:
     """Return the `is` comparisons of two variables. None, booleans and enum members are allowed."""
     return [
@@ -243,6 +246,7 @@ def test_no_scenario_scales_timeouts() -> None:
 
 def test_machines_are_not_compared_by_identity() -> None:
     """The rule flags any `is` between two variables, so packages that compare other objects that way are exempt."""
+    # The listed directories are the exempt packages.
     sources = [path for path in NODE_SOURCES if path.parent.name not in ("sequences", "pytestplugin", "xdist")]
     assert violations(sources, compared_by_identity) == {}
 
@@ -289,6 +293,7 @@ def test_uncalled_run_method_is_detected() -> None:
 
 
 def test_stored_docker_command_is_detected() -> None:
+    # The assigned string is found, and the docstring with the same text is not.
     assert stored_docker_commands('QUESTIONS = {"info": "docker info"}\ndef f(): """docker info"""') == ["docker info"]
 
 

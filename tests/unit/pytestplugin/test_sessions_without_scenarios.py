@@ -75,7 +75,7 @@ def run_pytest(directory: Path, *arguments: str, **environment: str) -> subproce
         cwd=directory,
         env={
             **inherited,
-            **QUICK_SESSION,
+            **QUICK_SESSION,  # turns off pytest plugins that slow down the end of a session
             "PYTHONPATH": f"{directory}:{STARTUP}",
             "PYTHONDONTWRITEBYTECODE": "1",
             **environment,
@@ -100,7 +100,7 @@ def without_timings(text: str) -> str:
 
 
 def test_session_without_scenarios_is_unchanged_by_the_plugin(project: Path) -> None:
-    """The invalid SWARMDRILL_MANAGERS shows that the plugin does not even read its settings."""
+    """SWARMDRILL_MANAGERS=2 is invalid (an even number), so a pass shows that the plugin reads no settings."""
     before = sorted(project.rglob("*"))
     (project / "conftest.py").write_text(CONFTEST_WITH_PLUGIN)
     result = run_pytest(project, *LOAD_PLUGIN, "-v", "-s", SWARMDRILL_MANAGERS="2")
@@ -114,6 +114,7 @@ def test_session_without_scenarios_is_unchanged_by_the_plugin(project: Path) -> 
 
 
 def test_parallel_session_without_scenarios_is_left_to_xdist(project: Path) -> None:
+    """As above, the invalid SWARMDRILL_MANAGERS would fail the session if the plugin read it."""
     for workers in ("-n1", "-nauto"):
         result = run_pytest(
             project, *LOAD_PLUGIN, workers, "-s", PYTEST_XDIST_AUTO_NUM_WORKERS="1", SWARMDRILL_MANAGERS="2"
@@ -126,7 +127,7 @@ def test_parallel_session_without_scenarios_is_left_to_xdist(project: Path) -> N
 @pytest.mark.nightly
 def test_deselected_scenario_starts_no_drill(tmp_path: Path) -> None:
     """A scan of the files cannot tell that `-k` deselects the scenario, so the plugin must collect the tests first."""
-    result = drill(tmp_path, "-n1", "-k", "absent")
+    result = drill(tmp_path, "-n1", "-k", "absent")  # `drill` runs pytest on a file of sample scenarios
     assert result.status == pytest.ExitCode.NO_TESTS_COLLECTED, result.text
     assert not (result.reports / "results").exists()
     assert not (result.reports / "allure-results").exists()
@@ -216,6 +217,7 @@ def test_unprefixed_options_are_left_to_other_plugins_that_define_them(
 
 
 def test_a_conftest_that_is_loaded_late_keeps_its_options_too(project: Path) -> None:
+    """Pytest loads this conftest only during collection. No flag is passed, so each keeps its default, False."""
     deep = project / "package" / "tests"
     deep.mkdir(parents=True)
     (project / "test_plain.py").rename(deep / "test_plain.py")
@@ -246,6 +248,7 @@ def test_option_value_as_a_separate_argument_is_not_a_path(project: Path, value:
     (project / "tests").mkdir()
     (project / "there").mkdir()
     (project / "tests" / "conftest.py").write_text("def pytest_addoption(parser): parser.addoption('--mine')\n")
+    # Only without a path does pytest load tests/conftest.py early enough to accept --mine.
     result = run_pytest(project, *LOAD_PLUGIN, "--reports-dir", value, "--mine=1")
     assert result.returncode == 0, result.stdout + result.stderr
 

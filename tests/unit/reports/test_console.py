@@ -71,6 +71,7 @@ def phase_finished_event(status: StepStatus, *, error: str = "") -> StepFinished
 
 
 def waiting_event(elapsed: float, *, at: float | None = None, why: str = "manager1 says no leader") -> Waiting:
+    """Return the event of a wait that has lasted `elapsed` seconds. It is emitted at the time `at`."""
     moment = elapsed if at is None else at
     return Waiting(at=moment, step=0, what=message("a leader"), why=quoted(why), elapsed=elapsed, pause=0.5)
 
@@ -150,10 +151,10 @@ def test_verdict_line_depends_on_the_outcome(pipe: io.StringIO, outcome: Outcome
     [
         ("D6", Outcome.HELD, "\x1b[32mD6 held\x1b[0m"),
         ("D6", Outcome.REFUTED, "\x1b[31mD6 refuted\x1b[0m"),
-        # Expected to be refuted, so the scenario passes.
+        # E4 (a restore needs the backup's Docker version) is expected to be refuted. D6 is expected to hold.
         ("E4", Outcome.REFUTED, "\x1b[32mE4 refuted\x1b[0m"),
         ("E4", Outcome.HELD, "\x1b[31mE4 held\x1b[0m"),
-        # For a known issue, HELD means that it was reproduced.
+        # For a known issue, HELD means that it was reproduced, which is red in these rows.
         ("moby#36712", Outcome.REFUTED, "\x1b[32mmoby#36712 not reproduced\x1b[0m"),
         ("moby#36712", Outcome.HELD, "\x1b[31mmoby#36712 reproduced\x1b[0m"),
         ("moby#37175", Outcome.HELD, "\x1b[31mmoby#37175 reproduced\x1b[0m"),
@@ -170,6 +171,7 @@ def test_only_unexpected_verdicts_are_red(claim: str, outcome: Outcome, verdict:
 
 def test_timing_is_printed_as_a_table(pipe: io.StringIO) -> None:
     """A span has a name, a start and an end. One that also names a machine is left out of the table."""
+    # The total is 13.5 - 1 s. "at" is the end of each span, counted from the first start.
     span_of_one_machine = Span(message("x"), 1, 2, "m")
     trace.emit_timing(
         message("recovery"),
@@ -240,10 +242,11 @@ def test_long_wait_reason_is_truncated(pipe: io.StringIO) -> None:
     trace.TRACE.emit(waiting_event(10, why="manager1 cannot connect; " * 30))
     (line,) = pipe.getvalue().splitlines()
     assert line.endswith("…, 10 s")
-    assert len(line) < 160
+    assert len(line) < 160  # the reason is cut to 120 columns; the rest is the text around it
 
 
 def test_concurrent_waits_share_the_rate_limit(pipe: io.StringIO) -> None:
+    """Both waits have lasted over 10 s, but the second reports only 5 s after the first, so it prints nothing."""
     trace.TRACE.emit(waiting_event(12, at=100))
     trace.TRACE.emit(waiting_event(11, at=105))
     assert len(pipe.getvalue().splitlines()) == 1
@@ -299,7 +302,7 @@ def test_no_secret_reaches_the_terminal(terminal: FakeTerminal) -> None:
             trace.emit_verdict(("D1",), expected=quoted(secret), observed=quoted(secret), outcome=Outcome.REFUTED)
             raise LabBroken(quoted(f"could not join with {secret}"))
     shown = terminal.getvalue()
-    assert shown.count("[redacted]") > 9
+    assert shown.count("[redacted]") > 9  # more than three per secret, so the texts were printed
     assert not [secret for secret in SECRET_FRAGMENTS if secret in shown]
 
 

@@ -15,12 +15,7 @@ A refutation that Docker is known to cause, such as slow discovery, does not fai
 `swarm.can_resolve` decides which tasks resolve each other, and `swarm.can_reach` which get answers. With `sees_all`,
 all do. With `same_role`, managers and workers are cut off from each other.
 
-A trial is one run of a scenario. `lab.trials` has the outcome of each:
-
-    whole at once                   every task found all others at once
-    cut in two at first             that took a while
-    an engine without its network   stale interfaces had to be removed
-    not served in time              the service did not recover
+A trial is one run of a scenario. `lab.trials` has the outcome of each.
 """
 
 from collections.abc import Callable, Iterator
@@ -141,7 +136,7 @@ def test_immediate_name_resolution_confirms_the_discovery_claim(lab: SimulatedLa
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
-    assert lab.trials == ["whole at once"]
+    assert lab.trials == ["whole at once"]  # every task found all others at once
 
 
 def test_temporary_partition_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
@@ -153,14 +148,14 @@ def test_temporary_partition_refutes_the_discovery_claim(lab: SimulatedLab) -> N
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
-    assert lab.trials == ["cut in two at first"]
+    assert lab.trials == ["cut in two at first"]  # the tasks found each other only after a while
 
 
 def test_permanent_partition_refutes_the_discovery_claim_and_fails(lab: SimulatedLab) -> None:
     """The service never recovers from the backup, so the scenario ends without a verdict on the restore."""
 
     def partition() -> None:
-        lab.swarm.can_resolve = same_role
+        lab.swarm.can_resolve = same_role  # managers and workers never resolve each other
 
     with pytest.raises(
         ClaimRefuted, match="Observed: after the backup: users are not served; discovery whole: more than"
@@ -252,7 +247,7 @@ def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> N
         SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
-    assert lab.trials == ["an engine without its network"]
+    assert lab.trials == ["an engine without its network"]  # stale interfaces had to be removed
 
 
 def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_discovery_claim(lab: SimulatedLab) -> None:
@@ -280,7 +275,7 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
     }
     last_verdict = [event for event in lab.events if isinstance(event, VerdictGiven)][-1]
     observed = str(last_verdict.observed)
-    # The first wait ends early, once the stale interfaces have kept rejecting tasks.
+    # 200 s is below the usual limit of 240 s: the wait ends early if stale interfaces keep rejecting tasks.
     assert "not served; tasks run: more than 200 s (timed out waiting until " in observed
     assert "no task of web runs on manager1 and worker1" in observed
     assert (

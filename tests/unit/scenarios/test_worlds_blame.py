@@ -127,7 +127,7 @@ def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
     backup_numbers = count(1)
 
     def spoil_backups_after_the_second(world: Simulation, _: Cluster) -> None:
-        if next(backup_numbers) == 2:
+        if next(backup_numbers) == 2:  # called after each backup, so this affects the third and later ones
             world.deviations.add(Deviation.COPIES_LACK_OBJECTS)
 
     result = run_case("hot", inject_after(HotBackup, "backup", spoil_backups_after_the_second))
@@ -198,7 +198,7 @@ def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
 def test_swarm_that_serves_no_users_has_not_recovered(
     case_name: str, check: str, refuted_claim: str, run_case: RunCase
 ) -> None:
-    """These checks concern recovery, so an outage refutes them."""
+    """These checks concern recovery, so an outage refutes them, whether or not they belong to a claim."""
     record = run_case(case_name, SetupAtVerdict(check, OUTAGE)).record
     assert "not served" in record.reason
     assert record.verdicts[-1].claim == refuted_claim
@@ -218,7 +218,10 @@ def test_swarm_that_serves_no_users_has_not_recovered(
 def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
     case_name: str, check: str, claim: str, run_case: RunCase
 ) -> None:
-    """Serving users is only a precondition of these checks, so an outage is no evidence about their claims."""
+    """Serving users is only a precondition of these checks, so an outage is no evidence about their claims.
+
+    The outage begins at the check whose description starts with `check`.
+    """
     result = run_case(case_name, SetupAtVerdict(check, OUTAGE))
     assert "not served" in result.record.reason
     assert result.record.status == "failed"
@@ -259,6 +262,7 @@ def test_hot_copies_with_one_undecided_entry_do_not_confirm_less_predictable_res
 
 
 def test_a_swarm_from_an_archive_must_serve_users(run_case: RunCase, inject_after: InjectAfter) -> None:
+    """The outage begins once the scenario has unpacked the backup's archive."""
     result = run_case("same paths", inject_after(archives, "unpack", OUTAGE))
     assert "not served" in result.record.reason
 
@@ -321,7 +325,7 @@ def test_wal_file_lock_error_leaves_the_log_repair_claim_unknown(
     """
 
     def disable_log_repair(world: Simulation, _: Cluster) -> None:
-        world.deviations.remove(Deviation.LOGS_ARE_MENDED)
+        world.deviations.remove(Deviation.LOGS_ARE_MENDED)  # the case starts with this deviation
 
     # `CUT_OFF` is the simulated engine's error for a truncated log.
     monkeypatch.setattr(wal, "CUT_OFF", "failed to open WAL: fileutil: file already locked")

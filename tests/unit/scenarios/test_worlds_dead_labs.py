@@ -64,7 +64,8 @@ class DyingLab:
         """Kill a machine, unless one has already died."""
         assert self._lab is not None
         simulation, cluster = self._lab
-        # `machine.taken` has the faults that the scenario injected. Of those, only a wrong clock does no damage.
+        # `machine.taken` has the faults that the scenario injected. Of those, only a wrong clock does no damage,
+        # so a machine is undamaged if its faults are a subset of that one. The last such machine is killed.
         undamaged = [machine.name for machine in reversed(cluster.machines) if machine.taken <= {InjectedFault.CLOCK}]
         if undamaged and not self.victim:
             self.victim = undamaged[0]

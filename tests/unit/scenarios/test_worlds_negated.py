@@ -76,7 +76,10 @@ def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
 
 
 def setups_of(case_name: str) -> list[Setup]:
-    """Return a paired case's distinct usual setups, followed by its opposite ones."""
+    """Return a paired case's distinct usual setups, followed by its opposite ones.
+
+    Each claim has a pair of setups: `usual` gives its normal verdict, and `other` the opposite verdict.
+    """
     usual_setups, opposite_setups = [], []
     for pair in SETUP_PAIR_BY_CLAIM.values():
         usual_case_name = pair.drill

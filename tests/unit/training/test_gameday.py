@@ -125,7 +125,7 @@ def test_intermittent_failures_are_merged_into_one_outage() -> None:
     """Outages at most 5 s apart are shown as one, but only the failing seconds count towards the total."""
     users = LoadLog({"manager1": requests_failing_at((110, 112, 115, 140))})
     assert [(outage.since, outage.until) for outage in users.merged_outages] == [(110, 116), (140, 141)]
-    assert users.outage_seconds == 4
+    assert users.outage_seconds == 4  # one second for each failed request
 
 
 def test_requests_are_ordered_by_when_they_were_sent() -> None:
@@ -147,6 +147,7 @@ def test_debrief_is_chronological(day: GameDay) -> None:
 
 
 def test_command_recorded_before_and_after_it_ran_counts_once() -> None:
+    # The first two entries have the same time and text, so they are one command. The one at 5 is another.
     assert [each.typed_at for each in parse_history("manager1", "#1\nls\n#1\nls\n#5\nls\n")] == [1, 5]
 
 
@@ -168,5 +169,5 @@ def test_game_day_is_reloaded_from_its_events_without_secrets(tmp_path: Path) ->
     assert day.user_requests.sent_count == 2
     assert day.user_requests.failed_count == 1
     assert day.challenge_name == "missing-manager"
-    assert day.lab_failure.key == "{machine} is gone"
+    assert day.lab_failure.key == "{machine} is gone"  # the message keeps its template, for translation
     assert not any(token in file.read_text(encoding="utf-8") for file in tmp_path.glob("*.*"))

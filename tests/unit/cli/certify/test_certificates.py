@@ -149,6 +149,7 @@ def test_other_statement_type_is_not_a_certificate(project: Path, capsys: pytest
 def test_max_age_requires_a_recent_pass_of_every_disaster(
     certificates: tuple[Certificate, ...], status: ExitStatus
 ) -> None:
+    """Each drill needs a pass from the last 7 days for every disaster, including those of older certificates."""
     signature.generate_key_pair(Path("certificate.key"))
     sign_and_write(*certificates)
     assert main(["certificates", "--max-age=7d", KEY_OPTION]) == status
@@ -224,6 +225,7 @@ def test_certificates_are_written_as_metrics() -> None:
     sign_and_write(certificate(days_old=2), certificate(days_old=1, verdict=DrillVerdict.DOES_NOT))
     assert main(["certificates", "--metrics=drill.prom", KEY_OPTION]) == ExitStatus.GOOD
     text = Path("drill.prom").read_text(encoding="utf-8")
+    # The gauge shows the newest certificate, which failed. The last success is the one from two days ago.
     assert 'swarmdrill_certificate_restores{disaster="stack-removed",drill="tar"} 0.0' in text
     (last_success_line,) = (
         line for line in text.splitlines() if line.startswith("swarmdrill_certificate_last_success_")

@@ -94,6 +94,7 @@ def test_summary_with_many_remarks_fits_in_ten_lines_and_hides_no_assumption_or_
     outcome = replace(COLD_BACKUP, reasons=reasons, assumptions=assumptions, remarks=["skipped"] if causes else [])
     certificate = make_certificate(outcome, substitutions=["a", "b", "c"], has_stand_ins=True)
     if has_faults:
+        # Each injected fault passes all its checks.
         trials = [TrialResult(each, dict.fromkeys(Property, CheckStatus.HOLDS)) for each in Fault]
         certificate = replace(certificate, faults=FaultReport(DrillVerdict.RESTORES, DISASTER, trials))
     text = format_certificate(certificate, REPORTS)
@@ -110,6 +111,7 @@ def test_summary_with_many_remarks_fits_in_ten_lines_and_hides_no_assumption_or_
 def test_summary_warns_of_a_lost_quorum_only_with_several_managers(
     make_certificate: MakeCertificate, outcome: DrillOutcome, managers: str, warns: bool
 ) -> None:
+    """A cold backup of the only manager cannot avoid losing the quorum, so that is stored but not shown."""
     outcome = replace(outcome, reasons=[*outcome.reasons, finding(Cause.HOT_COPY, "the engine ran")])
     summary = summarize_certificate(
         replace(make_certificate(outcome), lab={"managers": managers}), removed_disasters=(), terminal_text=""
@@ -121,6 +123,7 @@ def test_summary_warns_of_a_lost_quorum_only_with_several_managers(
 
 
 def test_pass_names_a_fault_that_was_not_checked(make_certificate: MakeCertificate) -> None:
+    # The trial of this injected fault has no check results.
     report = FaultReport(DrillVerdict.RESTORES, DISASTER, [TrialResult(Fault.BACKUP_DAMAGED, {})])
     text = format_certificate(replace(make_certificate(COLD_BACKUP), faults=report), REPORTS)
     assert "not checked: Service VIPs and ingress, fault backup-damaged" in text
@@ -164,6 +167,7 @@ def test_page_leads_with_a_failed_fault(make_certificate: MakeCertificate) -> No
 
 
 def test_page_of_a_good_cold_backup_shows_no_warning_and_no_loss(make_certificate: MakeCertificate) -> None:
+    """The lost quorum and the 10 of 11 lost changes are normal here. The page shows only the RPO, 41 s."""
     certificate = make_certificate(COLD_BACKUP)
     _, _, html = page.render(certificate).partition("<body>")
     assert re.findall(r"(?i)warning|quorum|\blost\b|10 of 11", html) == []
@@ -173,6 +177,7 @@ def test_page_of_a_good_cold_backup_shows_no_warning_and_no_loss(make_certificat
 
 
 def test_bars_are_labelled_by_what_was_awaited_and_end_at_the_recovery_time(make_certificate: MakeCertificate) -> None:
+    """The two phases of COLD_BACKUP end at 12 s and 20 s. The last bar fills the rest of its RTO of 30 s."""
     assert re.findall("<g><title>(.*)</title>", page.render(make_certificate(COLD_BACKUP))) == [
         "waiting for a leader: 12.0 s",
         "waiting for the probes: 8.0 s",

@@ -90,6 +90,7 @@ def test_every_state_path_in_the_source_is_known() -> None:
     """Otherwise `clean` would treat it as the user's file."""
     package = Path(swarmdrill.__file__).parent
     # Capture NAME in `state_dir / "NAME"`, `state_directory() / "NAME"` and `f(state_dir, "NAME")`.
+    # `daemon.state_dir` is skipped, because it is a daemon's own directory.
     pattern = re.compile(r"""(?<!daemon\.)(?:state_dir /|state_directory\(\) /|state_dir,) "([^"/]+)""")
     names = {name for path in package.rglob("*.py") for name in pattern.findall(path.read_text(encoding="utf-8"))}
     assert {"history.sqlite", "drilling", "boxes"} <= names, "the pattern must match all ways to name the directory"
@@ -143,11 +144,13 @@ def test_symlink_and_its_target_stay(state: Path, tmp_path: Path, name: str) -> 
 
 
 def test_directory_with_a_common_name_stays_without_the_file_that_identifies_it(state: Path) -> None:
+    """A user could also have a directory called `tox`. Only its CACHEDIR.TAG shows that it is a cache."""
     (state / "tox" / "CACHEDIR.TAG").unlink()
     assert remove_state() == [f"not removed: {state / 'tox'}: there is no CACHEDIR.TAG in it"]
 
 
 def test_lab_created_meanwhile_stays(state: Path) -> None:
+    """`clean` removes the labs first, so a lab that exists at this point is new."""
     (state / "labs" / "default").mkdir()
     assert remove_state() == [f"not removed: {state / 'labs'}: it contains labs"]
     assert (state / "labs" / "identity").exists(), "the identity file proves who owns the labs"
@@ -176,7 +179,7 @@ def test_pid_file_of_a_running_daemon_stays(
 ) -> None:
     """A daemon still runs if two projects share the state directory, or if the project that started it was moved."""
     pid, start_time = 71, "4711"
-    monkeypatch.setattr(daemon, "start_time", {pid: start_time}.get)
+    monkeypatch.setattr(daemon, "start_time", {pid: start_time}.get)  # process 71 appears to be running
     pid_file = state / name / "dockerd.pid"
     pid_file.parent.mkdir(exist_ok=True)
     pid_file.write_text(f"{pid} {start_time}\n")

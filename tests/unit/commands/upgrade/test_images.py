@@ -45,6 +45,7 @@ def start_tracker(
 ) -> ImageTracker:
     """Return a tracker that has taken the first of `listings`, which the node gives in turn (None: no answer).
 
+    Each later call of `refresh`, `note_engine_change` or `note_replacement` takes the next listing.
     `can_pull` lets the lab pull from outside registries. `stacks` are the drill's stacks, by name.
     """
     answers = iter(listings)
@@ -145,6 +146,7 @@ def test_replacement_node_is_reported_to_need_the_stacks_original_images(monkeyp
     adaptation = Adaptation({"services": {"db": {"image": STAND_IN_IMAGE}}})
     stack = SimpleNamespace(services={"db": {"image": "postgres:16"}}, adaptation=adaptation)
     only_stand_in = replace(BEFORE_UPGRADE, names=frozenset({STAND_IN_IMAGE}))
+    # The old node and its replacement give the same listing.
     tracker = start_tracker(monkeypatch, only_stand_in, only_stand_in, app=stack)
     tracker.note_replacement(NODE)
     (missing,) = tracker.missing

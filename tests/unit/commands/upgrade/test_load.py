@@ -1,8 +1,6 @@
 """Measuring an upgrade's outages, failures and latency from requests that a load generator sends at a fixed rate.
 
-In the resulting `Requests`, `late` and `latest` are the load generator's lag (99th percentile and maximum), and `slow`
-is the 99th percentile of latency. `elsewhere` counts failures on nodes that were not being upgraded, and `gap` is the
-longest interval between requests. Times are in seconds.
+Times are in seconds.
 """
 
 from types import SimpleNamespace
@@ -57,6 +55,7 @@ class TestRequests:
         assert requests.longest_outage_seconds == 0.2  # the two samples in which both nodes fail
 
     def test_failures_elsewhere_exclude_the_upgraded_nodes(self) -> None:
+        """Each node fails four times. `elsewhere` counts the failures on nodes that are not being upgraded."""
         monitor = fake_monitor(one="..xxxx....", two="....xxxx..")
         assert load.summarize_requests(monitor, TWO_NODES, since=0, until=1).elsewhere == 8
         assert load.summarize_requests(monitor, TWO_NODES, since=0, until=1, upgraded_nodes={"one"}).elsewhere == 4
@@ -64,19 +63,19 @@ class TestRequests:
     def test_lag_gap_and_latency_are_measured(self) -> None:
         monitor = fake_monitor(one="..xxxx....", two="....xxxx..")
         requests = load.summarize_requests(monitor, TWO_NODES, since=0, until=1)
-        assert requests.late == 0.001
-        assert requests.gap == 0.1
+        assert requests.late == 0.001  # the generator's lag (99th percentile)
+        assert requests.gap == 0.1  # the longest interval between two requests
         # Latency covers only the 12 successes, with the indexes 0, 0, 1, 1, 2, 3, 6, 7, 8, 8, 9 and 9. The sixth takes
         # 3 ms and the last 9 ms, each plus 1 ms of lag.
         assert requests.median == 0.004
-        assert requests.slow == 0.01
+        assert requests.slow == 0.01  # the 99th percentile of latency
 
     def test_latency_counts_from_the_scheduled_time(self) -> None:
         """Otherwise a stalled load generator would hide slow responses."""
         monitor = fake_monitor(one="..x")
         monitor.samples()["http://{node}/ on one"][0] = Sample(0, "", delay_seconds=2.0, duration_seconds=0.001)
         requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=1)
-        assert requests.slow == pytest.approx(2.001, rel=0.001)
+        assert requests.slow == pytest.approx(2.001, rel=0.001)  # the 99th percentile: 2 s of lag plus 1 ms
         assert HdrHistogram.decode(requests.histogram).get_total_count() == 2  # the two successes
         assert requests.failures == {"http://{node}/": 1}
 
@@ -105,7 +104,7 @@ class TestRequests:
         assert load.summarize_requests(fake_monitor(one="....."), ONE_NODE, since=5, until=9).sent == 0
 
     def test_a_generator_that_stopped_is_noticed(self) -> None:
-        """At second 8, the samples of machine one ended long ago."""
+        """At second 8, machine one has had no sample for more than the 5 s that are allowed."""
         monitor = fake_monitor(one="....", two="." * 80)
         assert load.find_unmonitored_targets(monitor, 8) == ["http://{node}/ on one"]
 
@@ -136,4 +135,4 @@ class TestRequests:
         ]
         requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=4)
         assert requests.longest_outage_seconds == 0.0  # the swarm answered at once; only the generator was late
-        assert requests.latest == 1.9
+        assert requests.latest == 1.9  # the generator's maximum lag: 2.9 - 1.0 s

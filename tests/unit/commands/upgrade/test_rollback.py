@@ -93,7 +93,7 @@ def test_rollback_fails_without_a_downgrade_or_an_effective_restore(
 ) -> None:
     result = roll_back_from_backup(monkeypatch, engine_version, restored_writes).result
     assert not result.works
-    assert expected in result.found
+    assert expected in result.found  # `found` describes what happened
 
 
 def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
@@ -135,6 +135,7 @@ def downgrade_manager(
     tester.test_rollback(step_number=1, restore_point=RESTORE_POINT)
     downgrade, restore = tester.results
     assert restore.works
+    # `read` says whether the old engine could read the swarm's state.
     assert restore.read is None, "`read` applies only to a downgrade"
     return downgrade
 
@@ -148,6 +149,7 @@ class TestOldEngineReadsState:
         assert downgrade.read is True
 
     def test_state_was_read_if_a_service_is_only_slow_to_recover(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        # A timeout fails the downgrade, but only a difference in the objects shows that the state was not read.
         downgrade = downgrade_manager(monkeypatch, findings=[timeout_finding(message("users are not served"))])
         assert not downgrade.works
         assert downgrade.read is True

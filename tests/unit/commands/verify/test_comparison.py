@@ -118,6 +118,7 @@ def test_identical_objects_have_no_problem() -> None:
     ],
 )
 def test_difference_on_one_manager_is_reported(kind: str, row: dict[str, str], state: str, problem: str) -> None:
+    """On beta, `docker KIND ls` lists only `row`. So the row for the node beta means that alpha is missing."""
     restored = compare_after(lambda engine: engine.set_rows(f"{kind} ls", row))
     (line,) = restored.problems
     assert line.endswith(problem)
@@ -131,6 +132,7 @@ def test_difference_on_one_manager_is_reported(kind: str, row: dict[str, str], s
 def test_difference_is_only_a_note_if_the_object_had_uncommitted_changes(
     uncommitted_id: str, problem_count: int, note_count: int
 ) -> None:
+    """The service s1 differs in both rows. An uncommitted change may or may not survive a restore."""
     restored = compare_after(lambda engine: engine.set_rows("service ls", WEB | {"Replicas": "1"}), uncommitted_id)
     assert len(restored.problems) == problem_count
     assert len(restored.notes) == note_count
@@ -143,7 +145,7 @@ def test_difference_is_only_a_note_if_the_object_had_uncommitted_changes(
 def test_objects_changed_after_the_last_raft_commit_are_listed_as_uncommitted(
     uncommitted_entries: int, ids: set[str], tmp_path: Path
 ) -> None:
-    builder = BackupBuilder(days=36500)
+    builder = BackupBuilder(days=36500)  # the node's certificate must still be valid at the real date
     builder.change(SERVICE, encode_object("s1", "web", 3))
     builder.change(SECRET, encode_object("x1", "tls", 4))
     files = read_backup(builder.write_to(tmp_path / "backup", committed=builder.last_index - uncommitted_entries))
@@ -171,6 +173,8 @@ def test_unresponsive_manager_is_a_lab_failure() -> None:
 
 
 def test_killed_manager_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The engine's error alone could be the backup's fault. The failed health check puts the blame on the lab."""
+
     def report_broken_lab(_: object) -> None:
         raise LabBroken
 

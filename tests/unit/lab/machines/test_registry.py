@@ -115,6 +115,7 @@ def test_duplicate_provider_error_names_both_packages(tmp_path: Path, monkeypatc
     [
         ("theirs:Gone", "paper cannot be loaded from theirs:Gone: "),
         ("gone:Paper", "paper cannot be loaded from gone:Paper: No module named 'gone'"),
+        # The error lists the attributes that a provider must have.
         ("theirs:Blank", "paper is not a provider: it has no name, definition, host, service, "),
     ],
     ids=["missing class", "missing module", "not a provider"],
@@ -132,6 +133,7 @@ def test_broken_plugin_gives_a_one_line_error_and_doctor_continues(
 
 
 def test_backend_shared_by_two_hosts_is_listed_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each Docker socket is a backend of its own, and a.sock is given twice. All three hosts share one libvirt."""
     for provider_class in (Containers, Libvirt, VirtualBox):
         monkeypatch.setattr(provider_class, "answers", lambda _: True)
     providers = registry.running_providers([host("unix:///a.sock"), host("unix:///b.sock"), host("unix:///a.sock")])
@@ -143,6 +145,7 @@ def test_backend_shared_by_two_hosts_is_listed_once(monkeypatch: pytest.MonkeyPa
 
 
 def test_unreachable_engine_error_names_its_address(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # At first there is no docker program. Then there is one, but its engine does not answer.
     with pytest.raises(UsageProblem, match="client is missing"):
         Containers(host()).require()
     install_program = only_shims(tmp_path / "more", monkeypatch)

@@ -109,6 +109,7 @@ def test_advantage_holds_with_inaccurate_estimates(noise: float) -> None:
         actual = full_drill(seed=seed, noise=noise)
         run = simulate_with_estimates(estimates=estimates, actual=actual, workers=10)
         assert run.seconds < 0.94 * simulate_longest_first(actual, workers=10).seconds
+        # One boot for each of the 11 special shapes and a default lab on all 10 workers would make 21.
         assert run.boot_count <= 26
 
 
@@ -176,6 +177,7 @@ def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
     estimates = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate(DEFAULT_SHAPE, 1900)]
     actual = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate(DEFAULT_SHAPE, 10)]
     run = simulate_with_estimates(estimates=estimates, actual=actual, workers=2)
+    # The second worker ran its own scenario and the one that it took.
     assert [len(worker.run_indices) for worker in run.workers] == [3, 2]
     assert run.seconds < BOOT_SECONDS + 4 * 600
 
@@ -223,9 +225,10 @@ def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> No
 
     scheduler.mark_test_complete(default_worker, 0)
     scheduler.mark_test_pending("0")  # requeue item 0, by its node id
+    # The five-manager worker finishes two of its three items, and so needs to know what follows the third.
     for index in (1, 2):
         scheduler.mark_test_complete(five_manager_worker, index)
-    assert 0 in five_manager_worker.queue
+    assert 0 in five_manager_worker.queue  # the requeued item
 
 
 @pytest.mark.parametrize("workers", [1, 4, 10])
@@ -289,6 +292,7 @@ def test_many_scenarios_of_one_shape_finish_close_to_the_ideal(scenario_count: i
     ("scenario_count", "workers", "max_ratio"), [(9, 4, 1.12), (9, 6, 1.001), (12, 8, 1.001), (20, 6, 1.08)]
 )
 def test_few_scenarios_finish_close_to_the_ideal(scenario_count: int, workers: int, max_ratio: float) -> None:
+    """`max_ratio` is nearly 1 where there are at most two items per worker, so all can be dealt at the start."""
     assert mean_ratio_to_ideal(scenario_count, workers) < max_ratio
 
 
@@ -353,6 +357,7 @@ def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
 def test_no_work_is_reserved_for_a_spare_worker_that_has_exited() -> None:
     """The only worker is lost. Its replacement must get both items, and not leave one for an earlier spare."""
     items = [ScenarioEstimate(DEFAULT_SHAPE, 100)] * 2
+    # A spare is a worker that is started to replace one on a lost host.
     exited_spare = FakeWorker(gateway=None, shutting_down=True)
     loss = HostLoss(worker_numbers=range(1), at=10, spare_workers=[exited_spare])
     new_spare = simulate_host_loss(items, workers=1, loss=loss).workers[-1]

@@ -237,10 +237,11 @@ class TestPage:
         page = Page(as_html(two_procedure_matrix("document"))).text
         assert "Results for the procedure document only. Left out: 2 scenarios of procedure hot." in page
         assert f"{run_id(2)} (left out: 2 scenarios of procedure hot)" in page
+        # The class's own page, of `sample_matrix`, has only one procedure.
         assert "left out" not in self.parsed.text.lower()
 
     def test_column_names_include_a_non_default_procedure(self) -> None:
-        """The summary also names the procedure, but it is hidden when scripts run."""
+        """The page's summary names the procedure too, but scripts hide it, so the columns must repeat the name."""
         page = Page(as_html(two_procedure_matrix("hot"))).text
         assert "Debian's 26.1.5, procedure hot" in page
         assert "Debian's 26.1.5, containers, procedure hot" in page
@@ -252,4 +253,5 @@ class TestPage:
         assert "No runs are stored yet" in page.text
 
     def test_page_renders_without_claims(self) -> None:
+        # Once for the claims, and once for the known issues.
         assert Page(as_html(build([], []))).text.count("There are none.") == 2

@@ -22,7 +22,7 @@ from swarmdrill._internal.reports.fleet.partition import partition_digest
 from swarmdrill._internal.reports.results.records import write_run
 from swarmdrill._internal.reports.results.run_plan import ProfileRecord, ShardRecord
 
-ANY_AGE = "--max-age=9999w"
+ANY_AGE = "--max-age=9999w"  # the fake runs are dated 2025-11-10, which the default would reject
 # The scenario names assigned to each of three shards.
 PLANNED = (("a", "b"), ("c",), ("d", "e"))
 
@@ -83,6 +83,7 @@ def test_scenario_that_a_shard_did_not_run_is_reported_missing(tmp_path: Path) -
 def test_only_a_failure_outranks_a_missing_shard(
     tmp_path: Path, status: str, with_all_shards: ExitStatus, with_a_shard_missing: ExitStatus
 ) -> None:
+    """Shard 1's scenarios have `status`, and the others pass. LAB_BROKE stands for any missing verdict."""
     first_two = [create_shard(tmp_path, 1, status=status), create_shard(tmp_path, 2)]
     assert merge([*first_two, create_shard(tmp_path, 3)]).status == with_all_shards
     assert merge(first_two).status == with_a_shard_missing
@@ -191,6 +192,7 @@ def test_dead_shard_does_not_hide_other_results(
         Path("shard-2").mkdir()
     if leftover == "an older run":
         dead = create_shard(tmp_path, 2, planned=planned)
+        # A transcript that began a day after the stored run shows that a later run stored nothing.
         (dead / "transcript.txt").write_text("Times are UTC. Began 2025-11-11 09:13:00.\n")
     assert main(["merge", "shard-2", "shard-1", ANY_AGE]) == exit_status
     printed = capsys.readouterr()
@@ -202,6 +204,7 @@ def test_dead_shard_does_not_hide_other_results(
 
 
 def test_dead_shard_fails_the_merge_even_if_its_plan_is_unknown(tmp_path: Path) -> None:
+    """The three shards are complete and pass. The fourth directory, which no plan mentions, does not exist."""
     merged = merge([*create_all_shards(tmp_path), tmp_path / "other-engine"])
     assert merged.status == ExitStatus.LAB_BROKE
     assert "other-engine: no stored run found" in merged.missing_results[0]
@@ -216,13 +219,13 @@ def test_dead_shard_fails_the_merge_even_if_its_plan_is_unknown(tmp_path: Path) 
 def test_merge_and_history_use_the_same_time_window(
     tmp_path: Path, second_start: str, exit_status: int, run_count: int
 ) -> None:
-    """Shards belong to one run if they started at most 20 hours apart."""
+    """Shards belong to one run if they started at most 20 hours apart. The first starts at midnight."""
     for number, time in enumerate(("00:00:00", second_start), start=1):
         shard = create_shard(tmp_path, number, planned=PLANNED[:2], started=f"2025-11-10T{time}Z")
         shutil.copytree(shard / "results", "reports/results", dirs_exist_ok=True)
     assert main(["merge", "shard-1", "shard-2", ANY_AGE]) == exit_status
     assert main(["history", "--results=reports/results"]) == 0
-    assert json.loads(Path("reports/history/history.json").read_bytes())["stored"] == run_count
+    assert json.loads(Path("reports/history/history.json").read_bytes())["stored"] == run_count  # the runs counted
 
 
 # A minimal DSSE envelope, the file format of a signed certificate.

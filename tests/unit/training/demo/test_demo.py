@@ -43,7 +43,7 @@ def japanese_catalogue() -> Any:
 
 
 def messages_in(value: Any) -> Iterator[Message]:
-    """Yield every Message in an event or an argument, outermost first."""
+    """Yield every Message in an event or an argument, outermost first. An event's `why` field is left out."""
     if isinstance(value, Message):
         yield value
         yield from messages_in(tuple(value.args.values()))
@@ -97,6 +97,7 @@ def test_compiled_catalogue_matches_the_po_file(japanese_catalogue: Any, tmp_pat
 
 
 def test_bundled_recordings_are_numerous_and_include_a_panic() -> None:
+    """A panic is a crash of dockerd, which at least one recording must show."""
     assert len(RECORDING_NAMES) >= 8
     assert any("panic" in str(event.message) for name in RECORDING_NAMES for event in load_recording(name).events)
 
@@ -109,6 +110,7 @@ def test_every_recording_replays_to_the_end(name: str, language: str, capsys: py
     assert translated(load_recording(name).title, language) in text
     assert "/tmp/" not in text
     if language == "ja":
+        # Class "A" characters have an ambiguous width, which would misalign the output.
         assert [each for each in text if unicodedata.east_asian_width(each) == "A"] == []
 
 

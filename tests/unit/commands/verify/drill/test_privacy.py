@@ -52,6 +52,7 @@ def emit_private_events():
 
 
 def test_events_are_complete_until_the_backup_enters_the_lab(log, published_events):
+    """`start_diverting` has not been called, as in a lab that has no private data yet, so nothing is hidden."""
     emit_private_events()
     # The events are the command, the observation, the wait, and the step's start (which has no data) and end.
     assert [PRIVATE in repr(each) for each in published_events] == [True, True, True, False, True]
@@ -60,6 +61,7 @@ def test_events_are_complete_until_the_backup_enters_the_lab(log, published_even
 def test_output_goes_only_to_the_private_log(log, published_events):
     log.start_diverting()
     emit_private_events()
+    # The command and the observation are withheld. The other events are published without their private text.
     assert [type(each) for each in published_events] == [events.Waiting, events.StepStarted, events.StepFinished]
     assert "4111" not in repr([(each, each.message.record()) for each in published_events])
     waiting, _, step_finished = published_events
@@ -85,6 +87,7 @@ def test_concealed_recording_has_no_private_text_and_can_still_be_replayed():
     assert "4111" not in text
     replayed = read_recordings(f"[{text}]".encode())[0].checkpoints[0].observation
     assert replayed.eligible_machines == ["manager1"]
+    # The error is paraphrased: "non-zero exit" keeps its meaning, and the private text is dropped.
     assert replayed.services["shop_db"].error == "its program exited with an error"
 
 
@@ -131,7 +134,7 @@ def test_keyboard_interrupt_is_raised_without_its_chained_error(log, monkeypatch
     [
         ("Fatal: wrong password or no key found", "the password or key is wrong"),
         ("gzip: stdin: unexpected end of file", "the backup is damaged"),
-        ('ERROR:  invalid input syntax for type integer: "alice"', ""),
+        ('ERROR:  invalid input syntax for type integer: "alice"', ""),  # an unknown error has no paraphrase
     ],
 )
 def test_known_errors_are_paraphrased(output, paraphrase):
