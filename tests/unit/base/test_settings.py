@@ -119,7 +119,7 @@ def as_user_text(settings: Settings, name: str) -> str:
             return "no"
         return ",".join(value) if value else "yes"
     if value is None:
-        return {"shard": "all", "pause": "never"}.get(name, "none")
+        return {"shard": "all", "pause": "never"}.get(name, "none")  # each setting's word for no value
     if isinstance(value, Path):
         return str(value.relative_to(ROOT))
     return f"{value:g}" if name == "timeout_scale" else str(value)
@@ -201,7 +201,7 @@ class TestPrecedence:
                 ini_value = ini_values["swarmdrill_managers"]
                 expected = getattr(ini_value, "value", ini_value)  # newer versions of pytest wrap the value
                 assert ini_lookup(directory)("swarmdrill_managers") == expected
-                assert ini_lookup(directory)("swarmdrill_workers") is None
+                assert ini_lookup(directory)("swarmdrill_workers") is None  # tox.ini has it in another section
         (tmp_path / "pytest.toml").write_text("")
         assert ini_lookup(tmp_path)("swarmdrill_managers") is None, "an empty pytest.toml counts"
 

@@ -123,7 +123,7 @@ class TestThreads:
             nonlocal active_calls, most_at_once
             active_calls += 1
             most_at_once = max(most_at_once, active_calls)
-            threading.Event().wait(0.002)
+            threading.Event().wait(0.002)  # gives other threads time to enter
             active_calls -= 1
 
         trace.TRACE.subscribe(subscriber)
@@ -157,7 +157,7 @@ class TestStatus:
     def test_assertion_error_fails_the_step(self, events: list[Event], kind: type[Exception]) -> None:
         with pytest.raises(kind), trace.step("x"):
             raise kind(quoted("not so\nmore"))
-        assert (events[-1].status, events[-1].error) == (StepStatus.FAILED, "not so")
+        assert (events[-1].status, events[-1].error) == (StepStatus.FAILED, "not so")  # only the first line
 
     @pytest.mark.parametrize(
         "kind", [LabBroken, UnfaithfulCopy, UsageProblem, OSError, ValueError, KeyboardInterrupt, SystemExit]
@@ -211,7 +211,7 @@ LOG_SAMPLE = SeenLog(last_index=1, commit=1, terms=(), objects={TEXT_WITH_SECRET
 EMITTERS: dict[type[Event], Callable[[], None]] = {
     ScenarioStarted: lambda: trace.emit_scenario_started("a", None, quoted(TEXT_WITH_SECRETS)),
     ScenarioFinished: lambda: trace.emit_scenario_finished("a", None, quoted(TEXT_WITH_SECRETS), status="failed"),
-    LooksBegan: lambda: trace.TRACE.emit(LooksBegan(at=0, step=0, machines=("m",))),
+    LooksBegan: lambda: trace.TRACE.emit(LooksBegan(at=0, step=0, machines=("m",))),  # sampling has begun
     Looked: lambda: trace.emit_sample(
         Looked(at=0, step=0, machine="m", runs=True, log=LOG_SAMPLE, copies=(LOG_SAMPLE,))
     ),
@@ -228,8 +228,8 @@ EMITTERS: dict[type[Event], Callable[[], None]] = {
         ("D1",), expected=quoted(TEXT_WITH_SECRETS), observed=quoted(TEXT_WITH_SECRETS), outcome=Outcome.HELD
     ),
 }
-# Identifiers, never free text: machine names come from the plan, claims from claims.toml, names from the test files,
-# versions from the settings.
+# Fields that need no redaction, as they are never free text.
+# Machine names come from the plan, claims from claims.toml, names from the test files, and versions from the settings.
 IDENTIFIERS = {"machine", "claims", "status", "name", "engine"}
 
 
@@ -270,6 +270,6 @@ def test_a_step_can_fail_without_an_exception(events):
     with trace.step("outer"), trace.step("inner"):
         trace.fail_step(quoted("no leader"))
     assert [(each.status, each.error) for each in events_of_type(StepFinished, events)] == [
-        ("failed", "no leader"),
+        ("failed", "no leader"),  # the inner step, which finishes first
         ("ok", ""),
     ]

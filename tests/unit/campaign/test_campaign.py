@@ -11,6 +11,9 @@ profile's requirement for one provider and engine:
 The verdicts that a claim lacks are divided evenly among the scenarios that judge it, rounding up. A scenario's missing
 trials are its largest such share, or what it lacks of `trials` if that is more.
 
+COLUMN requires 3 trials of each scenario, and 20 verdicts on a varying claim. So a result of 3 means that no stored
+trial counted.
+
 `record` builds one trial, and `make_run` a stored run of several trials. A trial's `claims` are those that its scenario
 declares, whether or not the trial gave a verdict on them. Its `source` is the digest of the scenario's code at the
 time: "new" is current and "old" is outdated.
@@ -38,6 +41,7 @@ from swarmdrill._internal.reports.results.records import ScenarioRecord, StoredR
 from swarmdrill._internal.reports.results.scenario_durations import shipped_durations
 from swarmdrill._internal.reports.results.source_digests import current_digests
 
+# Both scenarios' current code has the digest "new".
 DIGESTS = CurrentSources(digests={"drill-a": "new", "drill-b": "new"}, digests_by_commit={})
 # The duration of one trial, in seconds.
 SECONDS_BY_SCENARIO = {"drill-a": 60.0, "drill-b[leader]": 30.0}
@@ -69,7 +73,7 @@ def test_current_trials_count_whatever_their_verdict() -> None:
     passed = record(make_verdict("D1", HELD), name="drill-a", source="new", status="passed")
     failed = record(make_verdict("D1", REFUTED), name="drill-a", source="new", status="failed")
     entries = ledger_of(make_run(passed, id=run_id(0)), make_run(failed, id=run_id(1)))
-    assert missing_trials(entries) == {"drill-b[leader]": 3, "drill-a": 1}
+    assert missing_trials(entries) == {"drill-b[leader]": 3, "drill-a": 1}  # drill-a has 2 of its 3 trials
 
 
 @pytest.mark.parametrize(
@@ -100,6 +104,7 @@ def test_varying_claim_needs_more_trials() -> None:
     [
         (make_verdict(VARYING_CLAIM, UNKNOWN), {"drill-a": 10, "drill-b[leader]": 10}),  # 19 / 2, rounded up
         (make_verdict(VARYING_CLAIM, REFUTED), {"drill-a": 9, "drill-b[leader]": 9}),  # 18 / 2
+        # Drill-b does not judge the varying claim, so drill-a must supply all 19 verdicts.
         (make_verdict("D1", HELD), {"drill-a": 19, "drill-b[leader]": 2}),  # drill-b lacks only 2 of its 3 trials
     ],
     ids=[
@@ -132,7 +137,7 @@ def test_each_claim_needs_its_number_of_verdicts(second_claim: str, expected_mis
 
 
 def test_a_claim_with_enough_verdicts_needs_no_further_trial_of_any_scenario() -> None:
-    names = ("drill-a", "drill-a", "drill-b[leader]")
+    names = ("drill-a", "drill-a", "drill-b[leader]")  # together, the 3 verdicts that D1 needs
     trials = [trial_with_held_claim(name, "D1") for name in names]
     assert missing_trials(ledger_of(make_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3)) == {}
 
@@ -233,7 +238,7 @@ def test_speedup_comes_from_the_newest_comparable_runs() -> None:
     clusters = 2
     assert speedup("docker", clusters, SECONDS_BY_SCENARIO, ledger_of(*incomparable)) == clusters
     older = run(1, seconds=1.0), run(2, seconds=1.0)
-    newest = run(3, seconds=960.0), run(4, seconds=320.0), run(5, seconds=240.0)
+    newest = run(3, seconds=960.0), run(4, seconds=320.0), run(5, seconds=240.0)  # speedups 0.5, 1.5 and 2
     entries = ledger_of(*older, *newest, *incomparable)
     speedup_of_run_4 = 8 * 60 / 320  # eight 60 s trials in 320 s
     assert speedup("docker", clusters, SECONDS_BY_SCENARIO, entries) == speedup_of_run_4

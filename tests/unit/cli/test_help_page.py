@@ -42,7 +42,7 @@ def test_every_help_text_is_translatable(name: str) -> None:
 def test_check_detects_plain_and_concatenated_texts() -> None:
     parser = argparse.ArgumentParser()
     group = parser.add_subparsers().add_parser("it").add_argument_group("plain")
-    group.add_argument("--pieces", help=message("how long") + " (default 3)")
+    group.add_argument("--pieces", help=message("how long") + " (default 3)")  # concatenation gives a plain str
     group.add_argument("--whole", help=message("how long"))
     assert plain_texts(parser) == ["how long (default 3)", "plain"]
 
@@ -64,6 +64,7 @@ def test_japanese_help_fits_the_terminal(
 
 
 def test_japanese_lines_do_not_break_before_a_full_stop_or_inside_an_option() -> None:
+    # A Japanese character takes two of the 10 columns. Five would fit, but then the full stop would start a line.
     assert TranslatingFormatter("it")._split_lines("あいうえお。--max-ageを使う", 10) == [
         "あいうえ",
         "お。",
@@ -73,6 +74,7 @@ def test_japanese_lines_do_not_break_before_a_full_stop_or_inside_an_option() ->
 
 
 def test_argparse_still_uses_the_translated_messages() -> None:
+    # Translations are looked up by argparse's English texts, so these must still be in its source.
     source = inspect.getsource(argparse)
     assert [each for each in ARGPARSE_MESSAGES if repr(each.key) not in source] == []
 
@@ -143,6 +145,7 @@ def test_the_help_has_exit_codes_and_an_example_that_parses(name: str, capsys: p
     _, unknown_arguments = parser_of(name).parse_known_args(argv)
     assert unknown_arguments == []
     assert "0  success" in codes
+    # The settings that the command's help shows must all exist.
     assert USAGES[name].settings <= {each.name for each in OPTIONS}
 
 

@@ -1,19 +1,8 @@
 """The upgrade classes and functions of earlier releases still work, as adapters over the current ones. They take a
 `Course`, the legacy object for a drill's shared state.
 
-The tests use the old names on purpose:
-- `said` is now `message`, `Roster` is the swarm's size, and `Administrator` installs engines.
-- `course.procedure` is the backup procedure, and a rehearsal is an upgrade that is performed in a lab.
-- `way_back` has the rollback results.
-- A `Regression` (first called `Harm`) is something that an upgrade made worse. `waited` marks one that is a timeout.
-- `Fairness` guards against blaming the upgrade for a timeout on an overloaded host.
-
-The fixture `course` has:
-- `order`: the drill's request;
-- `cast`: its machines;
-- `found`: its findings;
-- `aside`: the fields that comparisons ignore;
-- `checkpoints`: the last observation of each wait.
+The tests use the old names on purpose, such as `said` for `message`. A rehearsal is an upgrade that is performed in a
+lab, and a `Regression` is something that an upgrade made worse.
 
 With the fixture `leaderless`, the lab is healthy but the managers' engines are stopped, so every wait fails.
 """
@@ -45,8 +34,8 @@ TIMEOUT = Reason(Cause.NO_LEADER, said("no leader"))
 
 
 def test_regression_knows_whether_it_is_a_timeout():
-    assert Regression.of(TIMEOUT) == Regression(TIMEOUT.text, waited=True)
-    assert Regression.of(LOSS) == comparing.Harm(LOSS.text)
+    assert Regression.of(TIMEOUT) == Regression(TIMEOUT.text, waited=True)  # `waited` marks a timeout
+    assert Regression.of(LOSS) == comparing.Harm(LOSS.text)  # `Harm` is the class's first name
     assert Regression.of(TIMEOUT).waited is True
     assert Regression(LOSS.text).waited is False
 
@@ -64,11 +53,11 @@ def test_decision_accepts_an_upgrade_run(changes, verdict):
     rollback = RollbackResult(RollbackMethod.BACKUP, after=1, works=True, found="")
     upgrade = run.UpgradeRun(
         UpgradeRequest(VERSIONS, MOVES),
-        Roster(managers=1, workers=0),
+        Roster(managers=1, workers=0),  # the swarm's size
         compared=True,  # the swarm's state after the upgrade was compared with that before
         steps=[step()],
         requests=REQUESTS,
-        way_back=[rollback],
+        way_back=[rollback],  # the rollback results
         crowded=["web"],  # the services whose tasks are unbalanced after the upgrade
         changes=changes,
     )
@@ -88,7 +77,7 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
     def failing_first_stage(installer, _):
         """Replace the rehearsal's first stage: record a change and a workaround, then break the lab."""
         # The rehearsal ignores the fields that the drill file accepts, and also those that change with the version.
-        ignored_by_drill_file = set(course.aside)
+        ignored_by_drill_file = set(course.aside)  # the fields that comparisons ignore
         ignored_by_rehearsal = set(installer.context.ignored)
         assert ignored_by_drill_file < ignored_by_rehearsal
         upgrade.changes += [LOSS]
@@ -96,12 +85,12 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
         raise LabBroken(said("no route"))
 
     # Add the two things that a rehearsal reads and the simulated lab lacks: its plan and its daemon.json.
-    cluster = course.cast.cluster
+    cluster = course.cast.cluster  # `cast` has the drill's machines
     monkeypatch.setattr(cluster.lab, "plan", lambda: SimpleNamespace(pace=2.0), raising=False)
     monkeypatch.setattr(type(cluster), "daemon_json", "", raising=False)
     monkeypatch.setattr(run, "_fetch_engines", failing_first_stage)
     with pytest.raises(LabBroken):
-        upgrade.carry_out(course.order, cluster, course.client)  # runs the rehearsal
+        upgrade.carry_out(course.order, cluster, course.client)  # runs the rehearsal; `order` is the drill's request
     assert upgrade.broke == "no route"  # the lab's failure
     assert upgrade.is_over is False
     assert upgrade.pace == 2.0  # the lab's slowdown factor
@@ -137,13 +126,13 @@ def test_comparisons_report_a_missing_leader(course):
     assert comparing.undiscovered(course) != ""
     with pytest.raises(ConditionNotMet):
         comparing.settle(course)  # waits for the whole workload
-    assert len(course.checkpoints) == 5  # one for each wait above
+    assert len(course.checkpoints) == 5  # each of the five waits stored its last observation
 
 
 @pytest.mark.usefixtures("leaderless")
 def test_backup_replaces_the_earlier_findings(course):
     """After a backup, the course has only that backup's findings: here, that Docker is stopped."""
-    course.found = [LOSS]
+    course.found = [LOSS]  # the findings so far
     with pytest.raises(ConditionNotMet, match="cannot be managed after the backup"):
         ways_back.backed_up(course)  # takes a backup
     texts = [each.text for each in fairness.blamed(course)]  # `blamed` lists the procedure's failures
@@ -168,7 +157,10 @@ def test_finding_that_the_lab_caused_raises_a_lab_failure(course):
 
 @pytest.mark.usefixtures("timeout_in_a_broken_lab")
 def test_overloaded_host_excuses_a_timeout_but_not_a_loss(course):
-    """`Fairness.confirm` returns the regressions as text, or raises if overload explains them all."""
+    """`Fairness` guards against blaming the upgrade for a timeout on an overloaded host.
+
+    Its `confirm` returns the regressions as text, or raises if overload explains them all.
+    """
     # The lab has the normal speed (`pace`), but the load generator lags by 5 s (`late`), so the host is overloaded.
     guard = fairness.Fairness(course, pace=1, late=5)
     start_time = 0
@@ -180,7 +172,7 @@ def test_overloaded_host_excuses_a_timeout_but_not_a_loss(course):
 @pytest.mark.usefixtures("leaderless")
 def test_installer_waits_for_the_workload_of_its_course(course):
     """The installation itself (`change`) is faked. The wait after it fails, and leaves a checkpoint in the course."""
-    installer = changing.Administrator(course, {})
+    installer = changing.Administrator(course, {})  # the old name of the engine installer
     # The fields of an `EngineChange`, which are passed by position, as in earlier releases.
     replacement_reason = ""  # the nodes were not replaced
     seconds = 1
@@ -212,5 +204,5 @@ def test_backup_of_a_restored_swarm_restarts_the_services_that_stay_stopped(cour
     # The service has a running task, but its restart policy will not bring it back after Docker has stopped.
     service_that_stays_stopped = Mock(Service, running=[1], always_restarts=False)
     course.baseline = Observation({}, services={"once": service_that_stays_stopped})
-    course.procedure.backup(course.cast)
+    course.procedure.backup(course.cast)  # runs the wrapped backup procedure
     restart.assert_called_once_with(course.cast.cluster, ["once"])

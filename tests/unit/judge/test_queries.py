@@ -56,6 +56,7 @@ def make_checkpoint(before, after, drained=()):
 @pytest.mark.parametrize(
     ("before", "after", "failing"),
     [
+        # Each task is `slot store machine output`, with `-` for none. The output `x` matches no original.
         pytest.param(["- db manager1 a", "- db worker1 b"], ["- db manager1 a", "- db worker1 b"], [], id="global"),
         pytest.param(
             ["- db manager1 a", "- db worker1 b"],

@@ -112,7 +112,7 @@ def test_restart_waits_until_the_users_task_has_joined_its_network(swarm):
     swarm.user_tasks = [api_task("two", "preparing", desired="ready")]
     assert swarm.poll_for_restarts(seconds=5) == []
     swarm.user_tasks = [api_task("two", "ready", desired="ready")]
-    assert swarm.poll_for_restarts(seconds=3) == [1]
+    assert swarm.poll_for_restarts(seconds=3) == [1]  # at the second poll in a row without a joining task
 
 
 def test_restart_waits_for_a_node_that_has_not_reconnected(swarm):

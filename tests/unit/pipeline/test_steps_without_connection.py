@@ -34,12 +34,12 @@ STEP_FAILED_TO_START = "degraded failed uploaded"
 STEP_RUNNING = "running activating uploaded started"
 STEP_EXITED_0 = "running inactive uploaded started 0"
 STEP_EXITED_7 = "degraded failed uploaded started 7"
-STEP_KILLED = "running failed uploaded started"
-SYSTEMD_SILENT = "uploaded started"
+STEP_KILLED = "running failed uploaded started"  # no exit status, but the script is still in memory, so no reboot
+SYSTEMD_SILENT = "uploaded started"  # systemd reports neither of its two states
 SHUTTING_DOWN_STEP_KILLED = "stopping failed uploaded started"
 SHUTTING_DOWN_STEP_EXITED_0 = "stopping inactive uploaded started 0"
 BOOTING = "starting inactive"
-BOOTED_WITHOUT_STATUS = "running inactive"
+BOOTED_WITHOUT_STATUS = "running inactive"  # "uploaded" is gone, so the machine has rebooted
 BOOTED_WITH_STATUS_0 = "running inactive 0"
 
 
@@ -99,6 +99,7 @@ class FlakyMachine:
         pytest.param(
             (SHUTTING_DOWN_STEP_KILLED, UNREACHABLE, BOOTED_WITHOUT_STATUS), 1, REBOOTED, id="killed by a reboot"
         ),
+        # The script exits with 0 and reboots the machine. Its step ends only when the boot has finished.
         pytest.param((SHUTTING_DOWN_STEP_EXITED_0, UNREACHABLE, BOOTED_WITH_STATUS_0), 0, "", id="asks for a reboot"),
         pytest.param(
             (SHUTTING_DOWN_STEP_EXITED_0, UNREACHABLE, BOOTING),
@@ -123,6 +124,7 @@ def test_step_result_is_read_after_reconnecting(
 
 def test_step_that_never_began_is_a_lab_failure() -> None:
     with pytest.raises(MachineUnreachable):
+        # The connection broke before the script started, so the script cannot be the cause.
         run_script(FlakyMachine(UNREACHABLE, STEP_NOT_STARTED), name="1", timeout=20)  # type: ignore[arg-type]
 
 

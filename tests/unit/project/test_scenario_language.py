@@ -50,8 +50,8 @@ TEXT_METHODS = {
     name for name in set(dir(str)) - set(dir(list)) - set(dir(tuple)) - set(dir(set)) if not name.startswith("__")
 }
 # Path methods that access this host's files.
-FILE_METHODS = set(dir(Path)) - set(dir(PurePath)) - {"group"}
-# These take a message literal, which may contain any character.
+FILE_METHODS = set(dir(Path)) - set(dir(PurePath)) - {"group"}  # `group` stays allowed
+# These functions take text for people, so their string arguments are exempt from the shell syntax check.
 MESSAGE_CALLS = {"message", "phase", "step", "scenario", "case", "param"}
 # Matches a command-line option, a shell metacharacter or a Go template.
 SHELL_SYNTAX = re.compile(r"^-|\s-|[|;&$`<>*\\]|\{\{")
@@ -128,7 +128,7 @@ def is_allowed_import(dotted_name: str) -> bool:
 
 
 def violations_of_node(node: ast.AST, names: Mapping[str, str]) -> Iterator[str]:
-    """Yield the violations of one AST node, except shell syntax in strings."""
+    """Yield the violations of one AST node, except shell syntax in strings. `names` comes from `imported_names`."""
     match node:
         case ast.Import(names=modules):  # `import time` is allowed, because its uses are checked below
             yield from (f"imports {each.name}" for each in modules if each.name not in ALLOWED_IMPORTS | {"time"})
@@ -220,10 +220,12 @@ def test_command_methods_are_discovered() -> None:
         'machine.shell.quietly("true")',
         'from swarmdrill._internal.lab.workload.tasks import exec_in_service\nexec_in_service(cluster, "web", "true")',
         'from swarmdrill._internal.lab.workload import tasks\ntasks.exec_in_service(cluster, "web", "true")',
+        # Strings with shell syntax.
         'services.create(machine, "web", "--replicas 2")',
         'READ = "cat /page | wc"',
         'other(f"rm -r {directory}")',
         'other("{{.ID}}")',
+        # Parsing text.
         "reply.stdout.split()",
         "names = listed.splitlines()",
         'name.startswith("network/")',
@@ -231,13 +233,16 @@ def test_command_methods_are_discovered() -> None:
         'name.partition("/")',
         "int(listed)",
         "float(listed)",
+        # Forbidden imports.
         "import json",
         "import re",
         "from subprocess import run",
         "import os.path",
+        # Searching for a substring.
         '"No space left" in str(refusal)',
         '"won 0" in stood',
         'f" {address}:" in command',
+        # Ways around the rules above: builtins, aliases, other imports, this host's files and `match`.
         'open("/etc/hosts")',
         'run = machine.run\nrun("true")',
         "cluster.on_each(machine.run, machines)",

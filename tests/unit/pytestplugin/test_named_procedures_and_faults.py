@@ -108,6 +108,7 @@ def run_drill_with_plugins(site: Path, text: str, *arguments: str) -> Session:
     work.mkdir()
     (work / "test_theirs.py").write_text(text, encoding="utf-8")
     path = os.pathsep.join((str(ROOT / "harness"), str(site)))
+    # `drill` always adds its own sample scenarios, as test_it.py.
     return drill(work, "test_theirs.py", "--deselect=test_it.py", "-s", *arguments, PYTHONPATH=path)
 
 
@@ -135,7 +136,7 @@ def test_default_procedure_is_document(site: Path) -> None:
         "none": ("passed", ""),
     }
     assert "procedure=document" in read_allure_environment(session).replace(" ", "")
-    assert allure_procedure_parameters(session) == []
+    assert allure_procedure_parameters(session) == []  # the default procedure is not shown as a parameter
 
 
 @pytest.mark.parametrize("workers", [(), ("-n1",)], ids=["serial", "workers"])
@@ -146,7 +147,7 @@ def test_third_party_procedure_is_used_and_recorded(site: Path, workers: tuple[s
         assert "drilled: Nightly" in session.text
     assert stored_outcomes(session) == {
         "any": ("passed", "nightly"),
-        "steps": ("skipped", "nightly"),
+        "steps": ("skipped", "nightly"),  # its parameter is annotated as `DocumentProcedure`, which Nightly is not
         "none": ("passed", ""),
     }
     reason = "needs the steps of the cold backup, which the procedure nightly lacks"

@@ -42,7 +42,7 @@ FAILED = record(
     ("D6", Outcome.REFUTED, "the old state won"),
     ("D7", Outcome.UNKNOWN, "manager3 | did <not> answer"),
 )
-BROKEN = record("scenarios/test_restore.py::test_cut", "", "broken", 3.0)
+BROKEN = record("scenarios/test_restore.py::test_cut", "", "broken", 3.0)  # no title, so its name is shown
 SKIPPED = record("test_left_out", "Left out", "skipped", 0.0)
 NEWEST_STATE = Trial("newest state", {"first candidate": "manager1"})
 OLD_STATE = Trial("old state", {"first candidate": "manager2"})
@@ -162,6 +162,7 @@ def test_finished_scenario_line_shows_status_title_and_duration() -> None:
 
 def test_overhead_is_shown_in_one_line() -> None:
     """Overhead is the time spent neither in commands nor in waits: 37 of each trial's 617 s, which is 6 %."""
+    # `seconds` is a trial's total time, and `waited` the part that it spent in commands and waits.
     records = make_trials(newest=1, old=1, seconds=617.0, waited=580.0)
     assert as_text(records, None).endswith("  harness overhead 6 % of 1234 s\n")
     assert "\nHarness overhead 6 % of 1234 s\n" in as_markdown(records, None)
@@ -220,6 +221,7 @@ def test_skip_reason_appears_in_the_line_and_the_summary() -> None:
 
 
 def test_known_issue_is_worded_as_reproduced_or_not() -> None:
+    # These claims are known Docker issues, so held means reproduced.
     single_run = record("test_a", "A", "passed", 1.0, ("moby#36712", Outcome.REFUTED, "all came back"))
     assert "      moby#36712 not reproduced: all came back\n" in as_text([single_run], None)
     three_trials = [

@@ -65,7 +65,7 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> OneManager:
     [
         ({"certificate_expired": True}, "certificate has expired"),
         ({"missing_files": (WAL_PATTERN,)}, "lacks raft/"),
-        ({"daemon_json": '{"live-restore": true}'}, "daemon.json"),
+        ({"daemon_json": '{"live-restore": true}'}, "daemon.json"),  # incompatible with swarm mode
         ({"daemon_json": "{,}"}, "daemon.json"),
         ({"half_installed_packages": ("docker.io", "runc")}, "half installed"),
         ({"daemon_json": '{"data-root": "/srv/empty"}'}, "data-root"),
@@ -105,7 +105,7 @@ def test_an_upgrade_is_done_when_the_new_engine_runs(swarm: OneManager) -> None:
 
 
 def test_leaderless_manager_is_healing_at_first_and_wrong_later(swarm: OneManager) -> None:
-    swarm.facts = replace(HEALTHY_FACTS, leaderless=True)
+    swarm.facts = replace(HEALTHY_FACTS, leaderless=True)  # explains the timeouts, so the lab is not blamed
     swarm.engine.set_reply("info", TIMED_OUT)
     swarm.engine.set_reply("node ls", TIMED_OUT)
     assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.HEALING
@@ -132,6 +132,7 @@ def test_machine_lost_during_the_check_raises(swarm: OneManager, monkeypatch: py
 def test_extra_network_may_heal_but_an_extra_service_is_wrong(
     swarm: OneManager, monkeypatch: pytest.MonkeyPatch, kind: str, at_first: RepairStatus
 ) -> None:
+    # A removed network stays listed until its last task ends, so it may still disappear.
     extra_object = SwarmObject(kind, name="a", id="b", fields={})
     monkeypatch.setattr(checker, "read_cluster_state", lambda _: ClusterState((*HEALTHY_STATE.objects, extra_object)))
     assert swarm.check().repair_status(transient_seconds=0) is at_first

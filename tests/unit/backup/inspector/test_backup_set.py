@@ -5,16 +5,7 @@ higher ids. A new builder's log has three entries, and `write` and `change` each
 the id of the swarm's first node, whose host name is manager1.
 
 Backups are consistent if restoring them gives the same state, whichever manager is elected. `assess_backup_set` takes
-pairs of files and their inspection. The fields of its result are:
-
-    of_one_moment    whether the backups are consistent
-    compared         whether their contents could be compared, besides the logs' indexes and terms
-    managers         the number of managers in the swarm, or 0 if unknown
-    without_backup   the managers that have no good backup
-    twice            the managers that have several backups
-    outcomes         for inconsistent backups, the predicted results of restoring all of them
-    of_majorities    the same prediction for each minimal majority of the managers
-    differing        the objects in which each backup differs from the newest one
+pairs of files and their inspection.
 """
 
 import re
@@ -85,13 +76,14 @@ class TestBackupSet:
         assert backup_set is not None
         assert backup_set.is_restorable_together
         assert backup_set.without_backup == ()
-        assert backup_set.outcomes == ()
+        assert backup_set.outcomes == ()  # the result of a restore is predicted only for inconsistent backups
 
     def test_logs_of_different_length_are_inconsistent(self) -> None:
         backup_set = assess_backup_set([make_backup("n1", service_count=1), make_backup("n2", service_count=3)])
         assert backup_set is not None
         assert not backup_set.is_restorable_together
         assert backup_set.newest == "n2"
+        # The predicted result of restoring both: n2 has the longer log, so it wins the election.
         assert backup_set.outcomes == ("the state of n2, all managers hold the same log",)
 
     def test_a_manager_without_a_backup_is_reported(self) -> None:
@@ -102,7 +94,7 @@ class TestBackupSet:
         # n2's log is shorter, so the list of managers is taken from n1's.
         backup_set = assess_backup_set([build_and_inspect(n1_builder), make_backup("n2", service_count=0)])
         assert backup_set is not None
-        assert backup_set.managers == 3
+        assert backup_set.managers == 3  # the swarm's managers, with or without a backup
         assert backup_set.without_backup == ("n3",)
         assert backup_set.has_quorum
 
@@ -111,6 +103,7 @@ class TestBackupSet:
         assert backup_set is not None
         assert backup_set.managers == 3
         assert not backup_set.has_quorum
+        # `compared` says whether the contents could be compared, besides the logs' indexes and terms.
         assert backup_set.compared, "a single backup needs no comparison"
         assert backup_set.without_backup == ("the manager with Raft id 8", "the manager with Raft id 9")
 
@@ -146,7 +139,7 @@ class TestBackupSet:
         )
         assert backup_set is not None
         assert not backup_set.is_restorable_together
-        assert backup_set.twice == ("manager1",)  # the host name of n1
+        assert backup_set.twice == ("manager1",)  # the managers with several backups; this is n1's host name
         assert backup_set.outcomes == ()
 
     def test_different_logs_of_equal_length_are_inconsistent(self) -> None:
@@ -159,7 +152,7 @@ class TestBackupSet:
         n2_builder.last_index = 5
         backup_set = assess_backup_set([n1_backup, build_and_inspect(n2_builder, "n2")])
         assert backup_set is not None
-        assert not backup_set.of_one_moment
+        assert not backup_set.of_one_moment  # that is, inconsistent: entry 5 has different terms
 
     @pytest.mark.parametrize(
         ("committed", "differing"),
@@ -189,8 +182,8 @@ class TestBackupSet:
             [make_diverged_backup("n1", "shop"), make_diverged_backup("n2", "blog", committed)]
         )
         assert backup_set is not None
-        assert not backup_set.of_one_moment
-        assert backup_set.differing["n2"] == differing
+        assert not backup_set.of_one_moment  # that is, inconsistent
+        assert backup_set.differing["n2"] == differing  # the objects in which n2's backup differs from n1's
 
     def test_outcome_is_predicted_for_each_majority(self) -> None:
         """The log of n3 is the longest, so n3 wins the election in every majority that includes it."""
@@ -212,6 +205,7 @@ class TestBackupSet:
             ]
         )
         assert backup_set is not None
+        # `of_majorities` predicts the outcomes of restoring each minimal majority of the managers.
         # An outcome has the form "STATE, CONDITION OF THE LOGS".
         winning_states = {
             majority: [outcome.partition(",")[0] for outcome in outcomes]
@@ -245,6 +239,7 @@ class TestBackupSet:
             backups.append(build_and_inspect(builder, node))
         backup_set = assess_backup_set(backups)
         assert backup_set is not None
+        # A prediction is made for each minimal majority that leaves a backup out. Of five managers, three are needed.
         assert list(backup_set.of_majorities) == majorities
 
     def test_backups_without_a_log_give_no_result(self) -> None:
@@ -405,6 +400,7 @@ class TestSavedStatus:
         assert changes_since_saved(make_backup("n1")) == []
 
     def test_changed_missing_and_new_backups_are_reported(self, changes_since_saved: Callable[..., list[str]]) -> None:
+        # The saved log ends with entry 5, which creates web0. A second service adds entry 6.
         assert changes_since_saved(make_backup("n1", service_count=2)) == [
             "the backup of node n1 has changed: its last entry changed from 5 to 6, its last committed entry changed"
             " from 5 to 6"

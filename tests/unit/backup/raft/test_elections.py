@@ -56,6 +56,7 @@ class TestStarts:
         assert len(parse_start_positions(prefix + line(START_MESSAGE))) == 1
 
     def test_time_zone_is_respected(self) -> None:
+        # The same clock time in UTC+1 is an hour earlier.
         assert parse_start_positions(line(START_MESSAGE).replace('00Z"', '00+01:00"'))[0].time == NOON - 3600
 
 
@@ -133,6 +134,7 @@ class TestEvents:
         ],
     )
     def test_each_kind_of_event_is_parsed(self, message: str, kind: ElectionKind, term: int, peer: str) -> None:
+        """Manager A logs each message. If a message has two current terms, the event gets that of the peer, B."""
         assert parse_raft_events(line(message, second=1)) == (
             make_event(kind, time=NOON + 1, raft_id=A, term=term, peer=peer, message=message),
         )
@@ -159,6 +161,7 @@ class TestEvents:
         ],
     )
     def test_a_panic_counts_once(self, message: str) -> None:
+        # Dockerd logs the panic, and then Go prints it again with a stack trace.
         dump = "panic: (*logrus.Entry) 0xc000a3c2a0\n\ngoroutine 512 [running]:\nmain.main()"
         assert parse_raft_events(f"{line(message, level='panic')}\n{dump}") == (
             make_event(ElectionKind.PANIC, time=NOON, message=message),
@@ -225,6 +228,7 @@ def test_timeline_is_relative_to_the_first_start_and_round_trips_through_text() 
     vote = make_event(ElectionKind.VOTED, time=21.5, raft_id=A, term=3, peer=B)
     vote_before_start = replace(vote, time=1.0)
     by_machine = {"a": [vote_before_start, start, vote], "b": [replace(start, time=10.25, raft_id=B)]}
+    # Machine a started with the old state, and b with the newest. The leader "" (none) is written as "-".
     timeline = ElectionTimeline({"a": "old", "b": "newest"}, election_moments(by_machine), leaders=("a", "b", ""))
     # After the leaders, each line has a machine, its state, and its events as `MILLISECONDS KIND TERM [PEER]`.
     assert timeline.serialize() == "leaders a b -\na old, 0 START 2, 11500 VOTED 3 b\nb newest, 250 START 2"

@@ -67,17 +67,20 @@ def grants_vote(manager: Replica, request: RaftMessage) -> bool:
 class TestLog:
     def test_entries_that_differ_in_their_term_are_replaced(self) -> None:
         log = ReplicatedLog(entries_of(1, 1, 2, 2), commit_index=2)
+        # The new entry follows entry 2, so it gets index 3. It replaces the old entry 3 and all later ones.
         assert log.try_append(index=2, term=1, entries=[Entry(3, "new")], commit=3)
         assert log.entries_from(3) == (Entry(3, "new"),)
         assert log.commit_index == 3
 
     def test_entry_with_the_same_index_and_term_is_kept_regardless_of_content(self) -> None:
         log = ReplicatedLog(entries_of(1, 2), commit_index=1)
+        # "other" would be entry 2 of term 2, which the log already has. So only "next" is appended.
         assert log.try_append(index=1, term=1, entries=[Entry(2, "other"), Entry(2, "next")], commit=3)
         assert log.entries_from() == (*entries_of(1, 2), Entry(2, "next"))
 
     def test_append_without_a_matching_entry_is_rejected(self) -> None:
         log = ReplicatedLog(entries_of(1, 1), commit_index=2)
+        # The log has no entry 3 to append after.
         assert not log.try_append(index=3, term=1, entries=[Entry(2)], commit=4)
 
     def test_a_committed_entry_is_never_replaced(self) -> None:
@@ -109,6 +112,7 @@ class TestLog:
         ],
     )
     def test_up_to_date_compares_term_then_index(self, last_index: int, last_term: int, is_up_to_date: bool) -> None:
+        # The arguments describe a candidate's last entry. This log's own is entry 2, of term 2.
         assert ReplicatedLog(entries_of(1, 2), commit_index=0).is_up_to_date(last_index, last_term) is is_up_to_date
 
 
@@ -136,7 +140,7 @@ class TestElection:
         manager = make_follower(1, members=("one",))
         manager.campaign()
         assert manager.is_leader
-        assert manager.log.entries_from(2) == (Entry(2),)
+        assert manager.log.entries_from(2) == (Entry(2),)  # the new leader's empty entry, of term 2
         assert manager.log.commit_index == 2
 
     def test_a_majority_of_refusals_ends_a_candidacy(self) -> None:
@@ -151,6 +155,7 @@ class TestElection:
         ("index", "log_term", "granted"), [(2, 1, True), (1, 1, False), (1, 2, True)], ids=["same", "older", "newer"]
     )
     def test_votes_for_a_log_that_is_at_least_as_new(self, index: int, log_term: int, granted: bool) -> None:
+        """`index` and `log_term` describe the candidate's last entry. The voter's own is entry 2, of term 1."""
         manager = make_follower(1, 1)
         [answer] = responses_to(
             manager, incoming(RaftMessageKind.VOTE, sender="two", term=2, index=index, log_term=log_term)
@@ -242,7 +247,7 @@ class TestReplication:
         [answer] = responses_to(
             manager, incoming(RaftMessageKind.APPEND, sender="two", term=3, index=2, log_term=1, entries=(Entry(3),))
         )
-        assert answer.index == 4
+        assert answer.index == 4  # the append starts below the commit index, so the follower ignores its entries
         assert not answer.reject
         assert manager.log.entries_from() == tuple(entries_of(1, 1, 2, 2))
 
@@ -253,6 +258,7 @@ class TestReplication:
         assert manager.progress["two"] == FollowerProgress(
             next_index=47, match_index=46, is_replicating=True, recently_active=True
         )
+        # Neither a rejection of entry 46 nor a heartbeat's answer makes the leader send entries again.
         refusal = incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=46, log_term=0, reject=True)
         assert responses_to(manager, refusal) == []
         assert responses_to(manager, incoming(RaftMessageKind.HEARTBEAT_ANSWER, sender="two", term=2)) == []
@@ -267,6 +273,7 @@ class TestReplication:
 
     def test_a_follower_that_lost_committed_entries_panics_at_a_heartbeat(self) -> None:
         with pytest.raises(Panic, match="tocommit"):
+            # The heartbeat commits entry 3, but the follower has only two entries.
             make_follower(1, 1).step(incoming(RaftMessageKind.HEARTBEAT, sender="two", term=1, commit=3))
 
     def test_unreachable_follower_gets_no_more_entries_until_it_responds(self) -> None:

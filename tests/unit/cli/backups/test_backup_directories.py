@@ -70,6 +70,7 @@ def worker_backup(node="w1", day=1):
 @pytest.mark.parametrize(
     ("good_name", "failed_name"),
     [
+        # The two names differ only in parts that may change between runs of one job.
         pytest.param("manager1-Mon.tar.gz", "manager1-Tue.tar.gz", id="weekday suffix"),
         pytest.param("Monday/manager1.tar.gz", "Tuesday/manager1.tar.gz", id="weekday directory"),
         pytest.param("monday.tgz", "tuesday.tgz", id="weekday only"),
@@ -170,6 +171,7 @@ def test_verify_fails_on_an_unpacked_backup_without_swarm_state(run):
     ids=["encrypted", "encrypted under a plain name", "encrypted by its name", "7z", "part of a 7z", "truncated gzip"],
 )
 def test_an_unrelated_unreadable_archive_is_listed_and_skipped(run, name, content):
+    """The archive is newer than the good backup, but its name does not follow that backup's naming scheme."""
     save("b/manager1.tar.gz", tar())
     save(f"b/{name}", content, day=2)
     shutil.make_archive("all", "tar", root_dir="b")  # all.tar, with the same files as b
@@ -245,7 +247,7 @@ def test_verify_fails_on_a_worker_backup_of_a_node_that_the_swarm_lists_as_a_man
 @pytest.mark.parametrize("pattern", ["node7", "node7/", "./b/node7", "node[5-9]", "node7/*.tar"])
 def test_exclude_skips_another_host(run, pattern):
     save("b/node1/2026-12-29.tar", tar())
-    save("b/node7/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
+    save("b/node7/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)  # looks like a manager's failed backup
     shutil.make_archive("all/b", "tar", root_dir=".", base_dir="b")  # all/b.tar, which contains the directory b
     assert run(VERIFY_LATEST).status == ExitStatus.FAILED
     commands = [VERIFY_LATEST, "inspect b", "inspect all"]
@@ -348,4 +350,4 @@ def test_part_of_a_split_zip_is_reported_and_gets_no_verdict(run, name, content,
 
 def test_a_truncated_zip_is_not_called_split(run):
     save("m.zip", zipped()[:ZIP_SPLIT_OFFSET])
-    assert run("verify --offline m.zip").status == ExitStatus.FAILED
+    assert run("verify --offline m.zip").status == ExitStatus.FAILED  # damaged, so it gets a verdict

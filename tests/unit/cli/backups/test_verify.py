@@ -66,7 +66,7 @@ def test_good_backup_passes_and_names_its_node(capsys: pytest.CaptureFixture[str
     ("option", "problem"),
     [
         ("--expect=secret=other", "secret=other is not in the backup"),
-        ("--expect=stack=web", "stack=web is not in the backup"),
+        ("--expect=stack=web", "stack=web is not in the backup"),  # `web` is a service, not a stack
     ],
 )
 def test_missing_expected_object_fails(
@@ -129,6 +129,7 @@ def test_output_shows_the_swarm_id_engine_version_and_certificate_validity(
     backup = write_backup_with_engines(tmp_path / "backup", manager="27.0.3", worker="20.10.24")
     _, document = verify_offline(capsys, backup)
     (entry,) = document["backups"]
+    # `BackupBuilder` sets this id, and starts the certificate 90 days before NOW (2026-12-01).
     assert entry["cluster"] == "swarm1"
     assert entry["engine"] == "27.0.3"
     assert datetime.fromisoformat(entry["certificate_from"]) == NOW - timedelta(days=90)
@@ -146,6 +147,7 @@ def test_engine_older_than_the_backup_is_reported(capsys: pytest.CaptureFixture[
     backup = write_backup_with_engines(tmp_path / "backup", manager="99.0.1", worker="99.0.1")
     _, document = verify_offline(capsys, backup)
     assert document["engine"] == "99.0.1"
+    # Docker 99.0.1 would have to be downloaded. The fallback is the nearest built-in engine.
     assert "if that fails, 28.5.2 is used" in document["notes"][0]
     assert main(["verify", "--offline", "--engine=26.1.5", str(backup)]) == ExitStatus.BAD_REQUEST
     assert "26.1.5 is older than the backup's version (99.0.1)" in capsys.readouterr().err
@@ -181,7 +183,7 @@ def test_truncated_archive_does_not_hide_the_others(capsys: pytest.CaptureFixtur
 
 
 def test_nested_copy_gets_a_note(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
-    BackupBuilder(days=CENTURY_DAYS).write_to(backup / "swarm")
+    BackupBuilder(days=CENTURY_DAYS).write_to(backup / "swarm")  # a second state directory inside the first
     _, document = verify_offline(capsys, backup)
     # Ignore the backup's own path at the start of a note, because it may contain "swarm" too.
     assert any("swarm" in note.removeprefix(str(backup)) for note in document["notes"])

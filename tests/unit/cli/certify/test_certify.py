@@ -90,6 +90,7 @@ def test_custom_disaster_is_selected_and_stored_by_name(certify, tmp_path):
 def test_removing_a_custom_disaster_after_a_pass_fails(certify):
     assert certify("--disaster=table-dropped", disasters=WITH_CUSTOM_DISASTER).status == ExitStatus.GOOD
     assert certify(disasters=WITH_CUSTOM_DISASTER).status == ExitStatus.GOOD
+    # The drill file now lacks table-dropped, which the last passing certificate covered.
     status, output = certify()
     assert status == ExitStatus.FAILED
     assert "last passing certificate: table-dropped" in output
@@ -102,7 +103,7 @@ def test_removing_a_custom_disaster_after_a_pass_fails(certify):
         pytest.param("disk-lost", "", "or write your own", id="unknown disaster"),
         pytest.param("{name: stack-removed, run: a}", "", "is a built-in disaster", id="built-in name"),
         pytest.param("{name: 'Drop it', run: a}", "", "lowercase letters", id="invalid name"),
-        pytest.param("{run: a}, {run: b}", "", "duplicate", id="duplicate"),
+        pytest.param("{run: a}, {run: b}", "", "duplicate", id="duplicate"),  # both get the default name
         pytest.param("{name: a, steps: []}", "", "steps", id="no steps"),
         pytest.param("{run: a, service: db}", "", "The stacks do not use db", id="unknown service"),
         pytest.param("{run: a, on: worker7}", "", "the lab has no worker7", id="unknown node"),
@@ -131,6 +132,7 @@ def test_certificate_identifies_its_observations(certify, tmp_path, capsys):
     certify()
     assert main(["verify-certificate"]) == ExitStatus.GOOD
     assert "observations.json is from this run" in capsys.readouterr().out
+    # Other observations are pointed out, but leave the certificate valid.
     (tmp_path / "reports" / "observations.json").write_text("[]\n")
     assert main(["verify-certificate"]) == ExitStatus.GOOD
     assert "is from another run" in capsys.readouterr().out
@@ -138,12 +140,13 @@ def test_certificate_identifies_its_observations(certify, tmp_path, capsys):
 
 def test_refused_run_leaves_no_earlier_observations(certify, tmp_path):
     certify()
-    assert certify(disasters="disk-lost").status == ExitStatus.BAD_REQUEST
+    assert certify(disasters="disk-lost").status == ExitStatus.BAD_REQUEST  # there is no such disaster
     assert not (tmp_path / "reports" / "observations.json").exists()
 
 
 def test_another_programs_observations_are_kept(certify, tmp_path):
     (tmp_path / "reports").mkdir()
+    # Swarmdrill did not write this file, so `certify` refuses to run rather than overwrite it.
     (tmp_path / "reports" / "observations.json").write_text('[{"bird": "wren"}]')
     assert certify().status == ExitStatus.BAD_REQUEST
     assert "wren" in (tmp_path / "reports" / "observations.json").read_text()

@@ -99,6 +99,7 @@ def test_each_certificate_refers_to_its_predecessor() -> None:
         pytest.param("ops ops ops ops", (0, 2), True, id="pruned and a middle one removed"),
         pytest.param("ops ops ops", (0,), False, id="oldest pruned"),
         pytest.param("ops ops ops", (0, 1), False, id="all but the newest pruned"),
+        # An untrusted certificate still links the chain. A gap counts only after the first trusted certificate.
         pytest.param("ops other ops", (), False, id="middle one has another key"),
         pytest.param("ops other ops", (1,), True, id="middle one with another key removed"),
         pytest.param("other other ops", (1,), False, id="removed before the first trusted one"),
@@ -120,11 +121,12 @@ def test_gap_fails_but_pruning_does_not(
 
 @pytest.mark.parametrize("key", ["ops.key", "other.key"])
 def test_failed_certificate_replaced_by_a_passing_one_is_detected(key: str, capsys: pytest.CaptureFixture[str]) -> None:
-    _, failed, _ = write_history("ops", "ops", "ops")
+    _, failed, _ = write_history("ops", "ops", "ops")  # the second certificate has a failing verdict
     json_file, envelope = failed
     passing = replace(CERTIFICATE_ADAPTER.validate_json(json_file.read_bytes()), verdict=DrillVerdict.RESTORES)
     json_file.unlink()
     envelope.unlink()
+    # Even if validly signed, its digest is not the one that its successor names.
     files.write(passing, REPORTS, Path(key))
     assert main(CHECK_COMMAND) == ExitStatus.FAILED
     assert GAP_MESSAGE in capsys.readouterr().out
@@ -134,13 +136,14 @@ def test_failed_certificate_replaced_by_a_passing_one_is_detected(key: str, caps
     "problem", ["has no signature", "does not match its signature", "not in its original canonical form"]
 )
 def test_tampered_newest_certificate_is_detected(problem: str, capsys: pytest.CaptureFixture[str]) -> None:
-    _, newest = write_history("ops", "ops")
+    _, newest = write_history("ops", "ops")  # the second certificate has a failing verdict
     json_file, envelope = newest
     if problem == "has no signature":
         envelope.unlink()
     elif problem == "does not match its signature":
         json_file.write_bytes(json_file.read_bytes().replace(b"does-not-restore", b"restores"))
     else:
+        # Change only the envelope's key id, which the signature does not cover.
         key_id = json.loads(envelope.read_bytes())["signatures"][0]["keyid"]
         envelope.write_bytes(envelope.read_bytes().replace(key_id.encode(), b"0" * 64))
     assert main(CHECK_COMMAND) == ExitStatus.FAILED
@@ -169,7 +172,7 @@ def test_metrics_have_the_latest_verdict_as_a_label(verdict: DrillVerdict) -> No
         f'swarmdrill_certificate_verdict{{drill="tar",verdict="{verdict}"}} 1.0',
         *(
             f'swarmdrill_certificate_disaster_verdict{{disaster="{disaster}",drill="tar",verdict="{verdict}"}} 1.0'
-            for disaster in ("stack-removed", "swarm-left")
+            for disaster in ("stack-removed", "swarm-left")  # the disasters that `write_drill` lists
         ),
     ]
 

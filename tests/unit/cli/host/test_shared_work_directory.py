@@ -51,7 +51,7 @@ def test_projects_share_a_directory_but_not_their_trends(shared_dir, tmp_path, m
     assert shop.state_dir == read_settings().state_dir == locations.state_directory() == shared_dir
     assert shop_trends != read_settings().report_trends
     assert shop_daemon == Daemon("dockerd", shared_dir), "clean must recognise the engine that setup started elsewhere"
-    assert not shared_dir.exists()
+    assert not shared_dir.exists()  # reading the settings creates nothing
 
 
 def test_swarmdrill_run_from_a_clone_uses_the_clones_directory_in_any_project(tmp_path, monkeypatch):
@@ -74,7 +74,7 @@ def test_user_without_a_home_gets_the_projects_directory(tmp_path, monkeypatch):
 
 
 def test_work_directory_from_an_option_variable_or_ini_file_overrides_the_default(monkeypatch):
-    Path(".swarmdrill").mkdir()
+    Path(".swarmdrill").mkdir()  # otherwise, the project's existing directory would be chosen
     assert read_settings(ini={"swarmdrill_state_dir": "ini"}).state_dir.name == "ini"
     monkeypatch.setenv(locations.STATE_VARIABLE, "variable")
     assert read_settings().state_dir.name == "variable"
@@ -99,6 +99,7 @@ def test_missing_lab_names_the_directory_that_has_it(shared_dir):
     (shared_dir / "labs" / "default").mkdir(parents=True)
     (shared_dir / "labs" / "default" / "lab.json").touch()
     Path(".swarmdrill").mkdir()
+    # The project now has its own work directory, which lacks the lab.
     with pytest.raises(UsageProblem, match=f"add --state-dir={shared_dir}"):
         default_lab().plan()
 
@@ -160,6 +161,7 @@ class TestLabsOfAnotherProject:
         assert (shared_dir / files.DEFAULT_KEY_PATH).exists()
 
     def test_down_removes_only_the_default_lab(self, labs, tmp_path, capsys):
+        # Unlike `clean`, `down` removes another project's default lab, and says whose it was.
         assert down.run(argparse.Namespace(), read_settings()) == 0
         default, other = labs
         assert not default.is_kept

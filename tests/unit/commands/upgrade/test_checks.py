@@ -177,6 +177,7 @@ class TestChecks:
 )
 def test_options_that_the_target_lacks_are_reported(container: object, last_without: str, first_with: str) -> None:
     facts = swarm_with_task_template({"ContainerSpec": container})
+    # The check "known" tests that the target version supports every option that the swarm uses.
     assert results_by_id(facts, last_without)["known"] == "error"
     assert results_by_id(facts, first_with)["known"] == "passing"
 
@@ -236,9 +237,9 @@ def swarm_with_backup(*, hours: float = 1, days_left: float = 80, fatal: tuple[s
         ({}, "backup", "passing"),
         ({}, "certificates", "passing"),
         ({}, "constraints", "passing"),
-        ({"hours": 30}, "backup", "warning"),
+        ({"hours": 30}, "backup", "warning"),  # older than a day
         ({"fatal": ("it has no log",)}, "backup", "error"),
-        ({"days_left": 3}, "certificates", "warning"),
+        ({"days_left": 3}, "certificates", "warning"),  # less than 14 days
         ({"days_left": -1}, "certificates", "error"),
     ],
     ids=[
@@ -269,7 +270,7 @@ def test_a_downgrade_from_an_engine_newer_than_the_option_table_is_not_checked()
 
 
 def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
-    facts = swarm_with_task_template({"Resources": {"SwapBytes": 0}})
+    facts = swarm_with_task_template({"Resources": {"SwapBytes": 0}})  # here 0 means no swap, not unset
     assert results_by_id(facts, "28.5.2")["known"] == "error"
     assert results_by_id(facts, "29.0.0")["known"] == "passing"
 
@@ -293,6 +294,7 @@ def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
             {"daemon-json": "error", "clients": "error"},
             id="key-and-client-rejected",
         ),
+        # A client that is too new gets only a warning, whereas one that is too old (1.9 above) is an error.
         pytest.param(True, "", ["1.60"], {"clients": "warning"}, id="client-too-new"),
         pytest.param(
             False,
@@ -318,7 +320,7 @@ def test_target_engine_checks_daemon_json_and_clients(
 
 def test_start_version_that_the_nodes_do_not_run_is_listed_as_not_covered() -> None:
     facts = SwarmFacts([node("a", version="26.1.5+dfsg1")], services=(), networks=())
-    assert not [*check_start_version(facts, "26.1.5+mine")]
+    assert not [*check_start_version(facts, "26.1.5+mine")]  # suffixes after + are ignored
     outcome = decide_outcome(successful_upgrade(checks=[*check_start_version(facts, "20.10.5")]))
     assert "your nodes run Docker 26.1.5, but the rehearsal starts from 20.10.5" in outcome.not_covered
 
@@ -361,5 +363,5 @@ def test_the_advice_for_a_single_replica_protects_local_data() -> None:
 
 @pytest.mark.parametrize(("target", "result"), [("26.1.4", "warning"), ("26", None), ("26.1.5", None), ("28", None)])
 def test_a_downgrade_is_pointed_out(target, result):
-    """The nodes run 26.1.5. A `result` of None means that the check is not reported."""
+    """The nodes run 26.1.5. A `result` of None means that the check is not reported, as it is no downgrade."""
     assert results_by_id(SwarmFacts(**HEALTHY_FIELDS), target).get("downgrade") == result

@@ -86,12 +86,13 @@ def test_running_libvirt_is_reused(shim: Shim, daemons: tuple[Daemon, Daemon]) -
 def test_without_systemd_the_daemons_are_started_recognised_and_stopped(
     shim: Shim, daemons: tuple[Daemon, Daemon], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # The fake virtlogd opens no socket, so the file that it writes stands for one.
     monkeypatch.setattr(libvirt, "_listens", lambda _: (tmp_path / "virtlogd-runs").exists())
     libvirt.start(daemons)
     pids = [daemon.pid() for daemon in daemons]
     assert None not in pids
     assert libvirt.started_by_us(daemons)
-    assert libvirt.stop(daemons)
+    assert libvirt.stop(daemons)  # returns whether it stopped them
     assert not any(Path(f"/proc/{pid}").exists() for pid in pids)
     assert not libvirt.started_by_us(daemons)
 
@@ -99,7 +100,7 @@ def test_without_systemd_the_daemons_are_started_recognised_and_stopped(
 def test_running_virtlogd_is_reused(daemons: tuple[Daemon, Daemon], virtlogd_socket: socket.socket) -> None:
     libvirt.start(daemons)
     virtlogd, libvirtd = daemons
-    assert virtlogd.pid() is None
+    assert virtlogd.pid() is None  # setup started none, because one already listens on the socket
     assert libvirtd.pid() is not None
 
 
@@ -157,7 +158,7 @@ def test_with_systemd_the_installed_units_are_started(
     shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, program: str, units: str
 ) -> None:
     monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)  # an existing directory means that systemd runs
-    shim(program, "exit 1")
+    shim(program, "exit 1")  # never runs: its presence decides which units are started
     fake_virsh(shim, f"[ -e {tmp_path}/ready ] || {{ echo {SOCKET_MISSING!r} >&2; exit 1; }}; echo qemu:///system")
     shim("systemctl", f'[ "$*" = "start {units}" ] && echo > {tmp_path}/ready')
     libvirt.start()

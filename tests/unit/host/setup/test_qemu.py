@@ -144,6 +144,7 @@ def fake_apt(shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Fak
 @pytest.mark.parametrize(
     ("version", "acceleration", "is_accepted"),
     [
+        # Emulation needs QEMU 10.0 or later, and KVM needs 7.2.
         pytest.param("7.2.18", EMULATED, False, id="7.2 emulated"),
         pytest.param("9.2.4", EMULATED, False, id="9.2 emulated"),
         pytest.param("10.0.2", EMULATED, True, id="10.0 emulated"),
@@ -189,6 +190,7 @@ def test_deb822_backports_source_is_the_debian_source_with_another_suite(fake_ap
 def test_one_line_backports_source_is_the_debian_source_with_another_suite(fake_apt: FakeApt) -> None:
     sources_file = fake_apt.sources_dir / "debian.list"
     sources_file.write_text(ONE_LINE_SOURCES)
+    # Line 4 is the file's only active binary source for plain bookworm.
     fake_apt.shim("apt-get", f'echo "Debian/Debian bookworm bookworm {sources_file}:4"')
     assert backports.backports_source().text == (
         "deb [arch=amd64 signed-by=/usr/share/keyrings/k.gpg] https://archive.example/debian"
@@ -232,7 +234,7 @@ def test_emulation_installs_from_backports_without_changing_apt(
 
 
 def test_kvm_installs_from_the_ordinary_archive(fake_apt: FakeApt) -> None:
-    fake_apt.installed.write_text("5.2.0")
+    fake_apt.installed.write_text("5.2.0")  # too old even for KVM, for which Debian's own 7.2 is enough
     install.set_up((fake_apt.requirement(KVM),))
     assert [line.split()[0] for line in fake_apt.calls()] == ["update", "install"]
     assert "-t" not in fake_apt.calls()[-1].split()

@@ -178,6 +178,7 @@ class TestRemoveDeadLabs:
         (tmp_path / "data").mkdir()
         (tmp_path / "data" / "thesis.txt").touch()
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
+        # These labels name a user's directory, which is no lab. The last one also borrows the dead lab's id.
         provider.add_resource("xyz", tmp_path / "data", "volume xyz")
         provider.add_resource("xyz", tmp_path / "data", "network xyz")
         provider.add_resource(lab.id, tmp_path / "data", "container c")
@@ -217,6 +218,7 @@ class TestRemoveDeadLabs:
         assert skipped.describe().startswith(
             f"not removed: lab '{Lab(our_labs / 'precious').id}' in '{our_labs}/precious': "
         )
+        # The dead lab is gone. "identity" is swarmdrill's own file, which marks a directory of labs.
         assert sorted(path.name for path in our_labs.iterdir()) == ["identity", "precious"]
 
     def test_lab_with_an_unreachable_engine_is_kept(
@@ -242,8 +244,8 @@ class TestRemove:
         self, provider: FakeProvider, our_labs: Path, other_labs: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
-        lab.plan_file.write_text('{"id": "xyz"}')
-        lab.process_token()
+        lab.plan_file.write_text('{"id": "xyz"}')  # the directory now claims to belong to another lab
+        lab.process_token()  # creates the token by which a removal would find the lab's processes
         monkeypatch.setattr(
             removal,
             "terminate_marked_processes",

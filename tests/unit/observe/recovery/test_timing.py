@@ -117,7 +117,7 @@ def test_start_phase_ends_when_raft_starts(swarm: DiscoverySwarm, fake_clock: Fa
     swarm.logs |= dict.fromkeys(MANAGERS, RAFT_STARTED + "\n")
     time_simulated_recovery(swarm, fake_clock)
     seconds = phase_durations(timings[0])
-    assert seconds["start"] == 2
+    assert seconds["start"] == 2  # from ENGINES_START_TIME until RAFT_STARTED
     assert seconds["elect"] == 10, "the rest of the 12 s until systemctl returns"
 
 
@@ -128,7 +128,7 @@ def test_slow_discovery_extends_the_recovery(
     healed_at = fake_clock.now + 56
     swarm.can_resolve = lambda asker, other: same_role(asker, other) or fake_clock.now >= healed_at
     recovery = time_simulated_recovery(swarm, fake_clock)
-    assert not recovery.is_discovery_prompt
+    assert not recovery.is_discovery_prompt  # it took more than 10 s
     assert phase_durations(timings[0])["discovery whole"] == pytest.approx(40, abs=1)
     assert recovery.describe().startswith("after the restore: served after 56.")
     assert (
@@ -140,7 +140,7 @@ def test_slow_discovery_extends_the_recovery(
 def test_discovery_timeout_reports_the_cause_and_completed_phases(
     swarm: DiscoverySwarm, fake_clock: FakeClock, timings: list[Timed]
 ) -> None:
-    swarm.can_resolve = same_role
+    swarm.can_resolve = same_role  # managers and the worker never resolve each other
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert recovery.is_served is False
     assert recovery.is_discovery_prompt is False
@@ -236,7 +236,7 @@ def test_stale_interfaces_are_removed_and_reported(
     swarm.reject_tasks_on("worker1", errors=errors)
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert recovery.is_served
-    assert not recovery.is_discovery_prompt
+    assert not recovery.is_discovery_prompt  # None, because the workaround restarted an engine
     # The 16 s restart, plus the 25 s after which `NO_NETWORK` ends the first wait for the tasks.
     assert recovery.describe().startswith("after the restore: served after 41.0 s, ")
     assert "; stale overlay interfaces had to be removed on worker1 (libnetwork#1765)" in recovery.describe()
@@ -255,7 +255,7 @@ def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock
         simulate_restart(fake_clock)
     assert recovery.is_served is unlocked
     assert ("Docker had to be restarted on worker1 after the unlock" in recovery.describe()) is unlocked
-    assert not recovery.cleaned_machines
+    assert not recovery.cleaned_machines  # no stale interfaces were removed
 
 
 def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
@@ -298,6 +298,7 @@ def test_gossip_joins_are_added_to_the_trace(swarm: DiscoverySwarm, fake_clock: 
     trace.TRACE.subscribe(events.append)
     # 1040 s after the epoch. The fake clock starts at 1000.
     at = "1970-01-01T00:17:20Z"
+    # 10.213.0.11 is the address of manager1.
     swarm.logs["worker1"] = f'time="{at}" level=info msg="Node 5a/10.213.0.11, joined gossip cluster"\n'
     time_simulated_recovery(swarm, fake_clock)
     assert any("40.0 s worker1 discovers manager1" in str(getattr(event, "text", "")) for event in events)
@@ -348,4 +349,4 @@ def test_start_without_a_stop_is_timed(swarm: DiscoverySwarm, fake_clock: FakeCl
         fake_clock.now += 7
         trace_command("manager1", START_REASON, seconds=5)
     assert phase_durations(timings[0], "manager1")["start"] == phase_durations(timings[0])["start"] == 5
-    assert round(recovery.seconds) == 7
+    assert round(recovery.seconds) == 7  # the 5 s start, and the 2 s before it

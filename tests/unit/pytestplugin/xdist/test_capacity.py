@@ -38,7 +38,7 @@ def count_clusters(
 
 def test_cores_limit_the_capacity() -> None:
     """A core runs five clusters of containers, or half a cluster of virtual machines."""
-    assert count_clusters(CONTAINER_FOOTPRINT, cores=2, gib=22) == 10
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=2, gib=22) == 10  # 22 GiB are ample
     assert count_clusters(VM_FOOTPRINT, cores=2, gib=22) == 1
     assert count_clusters(VM_FOOTPRINT, cores=16, gib=64) == 8
 
@@ -111,11 +111,11 @@ def test_b():
 @pytest.mark.parametrize(
     ("arguments", "machines"),
     [
-        ([], [3, 3, 3, 3, 6]),
+        ([], [3, 3, 3, 3, 6]),  # four cases of test_a with the default 3 managers, and test_b with 5 + 1
         (["--managers=1", "-k", "test_a", "-v"], [1, 1, 1, 1]),
         (["-k", "test_b", "-q", "-n", "7"], [6]),
         (["-k", "test_c"], []),
-        (["absent.py"], []),
+        (["absent.py"], []),  # pytest collects nothing if one of its paths is missing
         (["--no-such-option"], None),
     ],
     ids=["all", "other settings", "workers are ignored", "none selected", "missing file", "failed collection"],

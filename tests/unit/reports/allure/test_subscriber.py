@@ -138,6 +138,7 @@ def test_step_times_come_from_the_events(results_dir: Path) -> None:
     (stop,) = child_steps(restore)
     assert test["start"] <= restore["start"] <= stop["start"] <= stop["stop"] <= restore["stop"] <= test["stop"]
     for command in child_steps(stop):
+        # The sample reports a duration of 0.5 s for each command.
         assert command["stop"] - command["start"] == 500  # milliseconds
         assert stop["start"] <= command["stop"] <= stop["stop"]
 
@@ -184,6 +185,7 @@ def test_timing_is_a_step_with_a_chart_and_a_table(results_dir: Path) -> None:
     assert timing_step["name"] == "recovery: 2.5 s"
     assert [each["type"] for each in timing_step["attachments"]] == ["image/svg+xml", "text/plain"]
     assert "manager1" in read_attachment(results_dir, timing_step)
+    # The table has the span's duration, and its end counted from the timing's start.
     assert read_attachment(results_dir, timing_step, index=1) == "stop      2.5 s  at    2.5 s"
 
 
@@ -196,6 +198,7 @@ def test_a_refuted_claim_is_failed_and_a_broken_lab_is_broken(results_dir: Path)
         assert test["status"] == status
         assert phase["status"] == status
         assert command["status"] == status
+    # The message is the text of the sample's ClaimRefuted.
     assert first_step(refuted)["statusDetails"]["message"] == "the stack is back"
     assert step_names(first_step(refuted)) == ["manager1 $ docker node ls (exit 1)"]
     assert step_names(first_step(broken)) == ["manager1 $ service docker stop (no exit status)"]
@@ -261,7 +264,7 @@ def test_multiline_undecodable_and_long_commands_are_readable(results_dir: Path)
     multiline_command, long_command = child_steps(test)
     assert multiline_command["name"] == "manager1 $ first ⏎ second"
     assert r"caf\udce9" in read_attachment(results_dir, multiline_command)
-    assert len(long_command["name"]) < 140
+    assert len(long_command["name"]) < 140  # the command is cut to 120 characters, before the exit status
     assert long_command["name"].endswith("… (exit 3)")
     assert "x" * 500 in read_attachment(results_dir, long_command)
 

@@ -118,8 +118,8 @@ def test_archive_is_shrunk_to_the_size_limit(tmp_path: Path, kilobytes: int, omi
         recent_run(record(name="bad", status="failed")), tmp_path, tmp_path / "out", max_bytes=kilobytes * 1000
     )
     assert archive.file.stat().st_size <= kilobytes * 1000
-    assert omission_note in str(archive)
-    assert "Restore: failed" in read_archive_files(archive)["transcript.txt"]
+    assert omission_note in str(archive)  # the line that the command prints for this archive
+    assert "Restore: failed" in read_archive_files(archive)["transcript.txt"]  # the end is always kept
 
 
 @pytest.fixture
@@ -145,6 +145,7 @@ def test_command_exports_passed_scenarios_only_with_all(tmp_path: Path, capsys: 
 
 
 def test_oversized_page_is_shortened(tmp_path: Path) -> None:
+    # 100 kB of random data exceed the limit even in the HTML page alone. Only the log's end is kept.
     write_events(tmp_path, "bad", log=os.urandom(100_000).hex("\n", 40) + " last words")
     (archive,) = archives.export(
         recent_run(record(name="bad", status="failed")), tmp_path, tmp_path / "out", max_bytes=40_000

@@ -49,7 +49,7 @@ def load_claims_uncached(user_file: Path | None) -> None:
 
 
 def claims_without_reference_runs(claims_by_id: dict[str, Claim]) -> list[str]:
-    """Return the claims that are expected to vary but name no reference runs."""
+    """Return the claims that are expected to vary but name no stored runs (`written.runs`) as evidence."""
     varied = (
         id_ for id_, claim in claims_by_id.items() if Outcome.VARIED in (claim.expected, *claim.expected_on.values())
     )
@@ -74,6 +74,7 @@ REQUIRED_IDS = {
 
 class TestClaims:
     def test_non_default_expectations_have_a_date(self) -> None:
+        # `expected_on` has expectations for single Docker versions, and `written.since` is when they were set.
         unusual = [each for each in all_claims().values() if each.expected is not Outcome.HELD or each.expected_on]
         assert [each.id for each in unusual if not each.written.since] == []
 
@@ -91,7 +92,7 @@ class TestClaims:
 
     def test_issue_claims_link_to_their_own_thread(self) -> None:
         for id_, claim in all_claims().items():
-            project, _, number = id_.rpartition("#")
+            project, _, number = id_.rpartition("#")  # such as moby#24132; other ids give no project
             if project:
                 assert re.fullmatch(rf"https://github\.com/([\w-]+/)?{project}/(issues|pull)/{number}", claim.url), id_
 
@@ -231,7 +232,7 @@ class TestUserClaims:
         assert list(registry)[-2:] == ["OURS-1", "OURS-2"]
         assert (registry["OURS-1"].source, registry["OURS-1"].url) == ("Our runbook", "https://runbook.example/backup")
         assert registry["OURS-2"].expected_outcome("26.1.5") is Outcome.REFUTED
-        assert registry["OURS-2"].source == registry["D1"].source
+        assert registry["OURS-2"].source == registry["D1"].source  # both cite the built-in source "document"
 
     def test_only_built_in_claims_exist_without_a_file(self, user_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         for word in ("none", ""):
@@ -242,6 +243,7 @@ class TestUserClaims:
         ("old", "new", "error"),
         [
             ("[claim.OURS-1]", "[claim.D1]", "claim D1 in {file}: that name is built in; choose another"),
+            # "here" is the name of a built-in source.
             ("source.runbook", "source.here", "source here in {file}: that name is built in"),
             (
                 "[claim.OURS-1]",

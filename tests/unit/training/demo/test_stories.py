@@ -53,7 +53,7 @@ def test_replay_opens_with_its_story_and_answers_every_question_after_a_later_st
     for question in story.questions:
         (asked_at,) = (index for index, page in enumerate(pages) if page.heading == question.ask.en)
         answer = answer_to(pages[asked_at].question_number, pages)
-        assert answer.correct_choice
+        assert answer.correct_choice  # 0 would mean that no choice was right
         pages_before_answer = pages[asked_at : pages.index(answer)]
         assert PageKind.STEP in [page.kind for page in pages_before_answer]
 
@@ -125,6 +125,7 @@ def test_each_of_two_open_questions_gets_feedback_on_its_own_choice() -> None:
         cursor.choose(viewers_choices.get(cursor.page.question_number, NO_CHOICE))
         if cursor.page.kind is PageKind.ANSWER:
             feedback[cursor.page.question_number] = cursor.render_page(cursor.position, width=100)[-1].strip()
+    # The correct choices are 3 for question 1, and 2 for question 2.
     assert feedback[1] == "You chose 3, which is correct."
     assert feedback[2] == "You chose 1; in this run it was 2."
     assert "You chose" not in feedback[3]
@@ -134,5 +135,6 @@ def test_scenario_without_a_story_shows_its_verdicts_as_checks() -> None:
     pages = pages_of(
         replace(each, name="mine") if isinstance(each, ScenarioStarted) else each for each in RESTORE_ONE_EVENTS
     )
+    # No story is named "mine", so only the player's generic question remains.
     assert [page.heading for page in pages if page.choices] == ["Which state will the leader hold after this step?"]
     assert "Checked, and true: all managers hold the same log" in [line for page in pages for line in page.prose]

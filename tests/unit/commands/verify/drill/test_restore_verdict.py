@@ -87,6 +87,7 @@ def case(name, result, **situation):
 SERVICE_CASES = [
     case("service is missing", "failed objects-lost", service=None),
     case("service has no task", "failed not-serving", service=DOWN),
+    # The stack asks for replicas. Permission to exit does not excuse having none.
     case("scaled to zero against its stack", "failed not-serving", service=SCALED_TO_ZERO, expected=MAY_EXIT),
     case("scaled to zero by its stack", "good", service=SCALED_TO_ZERO, expected=ExpectedService(has_replicas=False)),
     case("replica is missing", "failed service-degraded", service=ONE_OF_TWO_RUNNING),
@@ -104,6 +105,7 @@ EXITING_SERVICE_CASES = [
 ]
 # A limitation can explain a service that is down or a query that exits with an error, but not wrong or missing data.
 LIMITED_LAB_CASES = [
+    # A service that the lab cannot run is skipped. If it has data, that data then remains unchecked.
     case("service without its image is skipped", "good", service=DOWN, expected=LACKS_IMAGE),
     case("skipped service has a volume", "unknown", service=DOWN, expected=LACKS_IMAGE, volume="no-task"),
     case("skipped service has a query", "unknown", service=DOWN, expected=LACKS_IMAGE, query="no-task"),
@@ -124,6 +126,7 @@ DATA_CASES = [
     case("query fails", "failed query-mismatch", query="failed"),
     case("query without limits", "unknown", query="no-expectation"),
     case("query without limits, files restored", "good", query="no-expectation", volume="restored-files"),
+    # Such a time was produced in the lab, so it says nothing about the backup's data.
     case("query prints a time after the restore began", "unknown", query="after-restore"),
     case("volumes were not read", "unknown", volumes=None),
 ]
@@ -142,6 +145,7 @@ def test_verdict_follows_from_the_observation(situation, result):
     [
         pytest.param("ERROR: row 4111", [], (), "failed", id="unknown-error"),
         pytest.param("ERROR: row 4111", [NO_IMAGE], (), "unknown", id="unknown-error-in-a-limited-lab"),
+        # These restic errors are recognized as problems of the backup, which no limitation excuses.
         pytest.param("4111 Fatal: wrong password or no key found", [NO_IMAGE], (), "failed", id="wrong-password"),
         pytest.param(
             "4111 Fatal: wrong $RESTIC_PASSWORD or no key found",
@@ -184,6 +188,7 @@ def test_recorded_case_gets_its_expected_findings(file):
     [pytest.param("prod-worker", ["prod-worker"], id="absent"), pytest.param("prod-a", [], id="joined-again")],
 )
 def test_backed_up_node_that_the_lab_lacks_is_named_unless_it_joined_again(down_node, expected):
+    # The lab's manager has the host name prod-a, so a down node of that name has joined again under a new id.
     lab_manager = Member(id="new", hostname="prod-a", state="ready", availability="active", reachability="reachable")
     backed_up_node = Member(id="old", hostname=down_node, state="down", availability="active", reachability="")
     members = (lab_manager, backed_up_node)

@@ -106,6 +106,7 @@ def test_different_base_image_gives_a_different_engine() -> None:
     [
         (PROGRAMS[1:], AMD64_ELF, "has no .deb files, and no dockerd"),
         (PROGRAMS, ARM64_ELF, "dockerd is built for arm64, but this host's architecture is amd64"),
+        # `dockerd --version` fails on the fake host, and the directory's name has no version either.
         (PROGRAMS, AMD64_ELF, "rename the directory or archive to docker-VERSION"),
         ([DOCKER_CE_DEB.replace("amd64", "arm64")], b"a", "is built for arm64, but this host's architecture is amd64"),
         (["containerd.io_1.7.27-1_amd64.deb"], b"a", "has 0 engine packages"),
@@ -130,6 +131,7 @@ def test_invalid_or_foreign_files_are_refused(names: list[str], content: bytes, 
 
 @pytest.mark.parametrize("options", ["", "[trusted=yes] ", "[signed-by=/key trusted=true] "])
 def test_a_repository_has_to_be_signed(options: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # Each case either names no signing key, or turns off the signature check with `trusted`.
     entry = f'suite = "trixie"\npackages = ["a"]\nrepository = "deb {options}http://127.0.0.1/ ./"'
     (tmp_path / releases.USER_CATALOGUE).write_text(f'[engine."1.2.3"]\n{entry}\n', encoding="utf-8")
     monkeypatch.setattr(locations, "project_directory", lambda: tmp_path)

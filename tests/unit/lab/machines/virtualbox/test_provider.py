@@ -78,7 +78,7 @@ def client(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeVBoxManage:
 class TestProvider:
     def test_missing_or_broken_virtualbox_is_unavailable(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         shim = only_shims(tmp_path / "bin", monkeypatch)
-        assert not VirtualBox(host()).answers()
+        assert not VirtualBox(host()).answers()  # VBoxManage is not on the PATH yet
         with pytest.raises(UsageProblem, match=r"VBoxManage is missing; install 7\.0, .* from https"):
             VirtualBox(host()).require()
         with pytest.raises(UserMustAct, match="VBoxManage is missing"):
@@ -112,6 +112,7 @@ class TestProvider:
     def test_labels_come_from_machine_names_and_extra_data(self, client: FakeVBoxManage) -> None:
         """The fake client has a lab directory in the extra data of manager1 only."""
         assert VirtualBox(host()).labels() == []
+        # A manager1, a lab's machine without that directory, and two machines that belong to no lab.
         for machine in (f"swarmdrill-{LAB}-manager1", "swarmdrill-run-2-c0ffee42-manager2", "swarmdrill-mine", "other"):
             client.add(machine)
         assert VirtualBox(host()).labels() == [Label(LAB, "/labs/run-1", f"machine swarmdrill-{LAB}-manager1")], (
@@ -132,9 +133,9 @@ class TestProvider:
         first, second = (f"swarmdrill-{LAB}-{machine}" for machine in MANAGERS)
         assert client.calls() == [
             f"controlvm {first} poweroff",
+            f"unregistervm {first} --delete",  # fails, because the machine is still locked
             f"unregistervm {first} --delete",
-            f"unregistervm {first} --delete",
-            f"unregistervm {second} --delete",
+            f"unregistervm {second} --delete",  # a saved machine needs no power-off
         ]
 
     def test_only_old_interrupted_imports_are_removed(
@@ -200,7 +201,7 @@ class TestHypervisor:
         return steps
 
     def test_save_pauses_all_machines_before_the_first_snapshot(self, client: FakeVBoxManage) -> None:
-        VirtualBox(host()).hypervisor.save(LAB, "golden", MANAGERS)
+        VirtualBox(host()).hypervisor.save(LAB, "golden", MANAGERS)  # "golden" names the snapshot
         assert self.commands_for_both_machines(client) == [
             "controlvm pause",
             "snapshot take golden",
