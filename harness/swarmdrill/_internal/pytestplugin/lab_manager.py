@@ -69,7 +69,7 @@ class LabManager:
             self._lease = None
             current_lease.leave_running()
             return
-        if current_lease.lab.is_not_reusable:  # the scenario changed the machines beyond what a reset can undo
+        if current_lease.lab.is_not_reusable:  # the scenario may have made changes that a reset cannot undo
             self.close(force_removal=self._settings.keep != "always")
             return
         if not last and current_lease.lab.changed_engines:  # the machines whose Docker version was changed

@@ -66,7 +66,7 @@ class SwarmCheck:
         with ThreadPoolExecutor(1) as pool:
             swarm_future = submit_traced(pool, lambda: list(self._check_swarm()))
             machine_findings = list(filter(None, map(self._most_urgent_problem, self._cluster.machines)))
-            # Traffic cannot recover while anything else is wrong, so it is reported only if nothing else is found.
+            # Traffic cannot recover while a machine or an object is missing, so report it only if all else is fine.
             # It is probed before the swarm check has ended, and the result is dropped if that check finds a problem.
             traffic_findings = [] if machine_findings or self._leader is None else list(self._check_traffic())
         swarm_findings = swarm_future.result() or traffic_findings
@@ -129,7 +129,7 @@ class SwarmCheck:
             yield _Problem(what, self._impact_of_absence(machine), is_transient=not swarm.matches("error"))
         elif facts.swarm_id and facts.swarm_id != self._healthy_state.cluster_id:
             yield _Problem(message("it is in another swarm"), message("that swarm has none of your objects"))
-        elif swarm.error or not swarm.state:  # it says that it has no leader, or is still waiting for one
+        elif swarm.error or not swarm.state:  # it says that it has no leader, or its swarm state could not be read
             why = message("an election needs a connected majority of the managers")
             yield _Problem(message("it gets no answer from a leader"), why, is_transient=True)
         elif not swarm.matches("active"):

@@ -1,6 +1,6 @@
 """Assign scenarios (items) to xdist workers (`node`s) one by one, minimizing the number of labs that must boot.
 
-A scenario's shape is the kind of lab that it needs. A unit is a list of scenarios with one shape, meant for one worker.
+A scenario's shape is the kind of lab that it needs. A unit is a list of scenarios, grouped by shape, for one worker.
 The first worker that takes a scenario from a unit owns the unit, but others may take from it too.
 In xdist, `pending` has the unassigned items and `node2pending` the assigned.
 """
@@ -69,7 +69,7 @@ class UnitScheduling(LoadScheduling):
         self.pending[:] = self._unit_by_item.keys()  # reorder xdist's list by unit
         for node in self.nodes:
             self._send_next(node)
-        # The first worker got the longest item. It chooses its second one last, because that one waits the longest.
+        # The first workers tend to get the longest items. They choose last, as their second items wait the longest.
         for node in reversed(self.nodes):
             self.check_schedule(node)  # sends its second item
 
@@ -136,7 +136,7 @@ class UnitScheduling(LoadScheduling):
         return self._remote is not None and self._remote.is_spare(node)
 
     def _regroup_pending(self) -> None:
-        """Rebuild `_pending_by_unit` if `pending` has grown, as it does when a dead worker's items are put back."""
+        """Rebuild `_pending_by_unit` if `pending` has grown: xdist puts a dead worker's items back without notice."""
         if self._pending_count != len(self.pending):
             waiting = set(self.pending)
             self._pending_by_unit = {}

@@ -20,7 +20,7 @@ _ENVIRONMENT_FIELDS = ("provider", "engine", "managers", "workers")
 # The documents of `certify` and `upgrade`. They may have several suffixes: certificate.dsse.json.
 _DOCUMENT = re.compile(r"(certificate|upgrade)\.[a-z.]+")
 _MERGED_DOCUMENT = re.compile(rf"(certificate|upgrade)-{owned_files.RUN_ID_PATTERN}\.[a-z.]+")
-_MERGED_SUITE = re.compile(rf"{owned_files.JUNIT_SUITE_NAME}( \d+)+")  # each merge appends the shard's number
+_MERGED_SUITE = re.compile(rf"{owned_files.JUNIT_SUITE_NAME}( \d+)+")  # each merge appends the shard's list position
 _PROBLEMS_SUITE = f"{owned_files.JUNIT_SUITE_NAME} 0"  # for problems of no scenario; shards are numbered from 1
 
 

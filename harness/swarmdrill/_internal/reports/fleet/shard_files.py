@@ -88,7 +88,7 @@ def find_killed_run(directory: Path) -> ShardRun | None:
     try:
         stored = read_run(checkpoint)
         attempt = attempts.read_last_attempt(directory)
-    except UsageProblem:  # a damaged file; `read_shard_runs` then reports that there is no stored run
+    except UsageProblem:  # a damaged file; the run is still reported as missing
         return None
     has_later_command = attempt is not None and attempt.began > stored.run.start_timestamp + _ROUNDING_SECONDS
     return None if has_later_command else ShardRun(directory, stored)

@@ -124,7 +124,7 @@ def resolve_version(name: str) -> str:
     if docker_repository.is_full_version(version):
         needs_suffix = wants_docker_build and version in catalogue  # otherwise the plain version means Docker's build
         return f"{version}{DOCKER_BUILD_SUFFIX}" if needs_suffix else version
-    if wants_docker_build:  # a prefix cannot select one of Docker's builds
+    if wants_docker_build:  # `+docker` needs a full version, so the prefix is not expanded
         return name
     # Expand a prefix. Try the catalogues alone first, so that other engines used earlier cannot make it ambiguous.
     prefix = f"{version}."

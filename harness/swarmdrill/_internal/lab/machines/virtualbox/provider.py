@@ -188,7 +188,7 @@ class VirtualBox:
         }
 
     def labels(self) -> list[Label]:
-        """Return the lab id and directory of each lab machine. One still being created has no directory: skip it."""
+        """Return each machine's lab id and directory. One still being created has none; its lab is found on disk."""
         labels = []
         for machine in self._client.list_machines():
             if match := LAB_MACHINE_NAME.fullmatch(machine):

@@ -152,7 +152,7 @@ class Grid:
 
 
 def _may_hide_failures(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
-    """Whether `cell` may be no worse than `other` only because its incomplete run (`column`) skipped failing trials."""
+    """Whether `cell` may be no worse than `other` only because its incomplete run (`column`) lacks failing trials."""
     is_worse = _WORST_FIRST.index(cell.outcome) < _WORST_FIRST.index(other.outcome)  # if so, its failures are showing
     return column.missing_count > 0 and cell.trial_count < other.trial_count and not is_worse
 
