@@ -187,7 +187,7 @@ def _describe_unintended_exit(name: str, engine_exit: EngineExit, intended: Coll
 
 def _is_intended_exit(engine_exit: EngineExit, intended: Collection[MachineFault]) -> bool:
     fault_for_any_exit = MachineFault.ENGINE_RESTARTED if engine_exit.restarted else MachineFault.ENGINE_DOWN
-    if fault_for_any_exit in intended:  # these two faults excuse an exit of every kind
+    if fault_for_any_exit in intended:  # also excuses a kill; the caller has ruled out exhaustion
         return True
     if engine_exit.kind in (ExitKind.STOPPED, ExitKind.NO_CONTAINERD):  # a script can stop Docker or containerd
         return engine_exit.restarted or MachineFault.ENGINE_STOPPED in intended  # an orderly restart is always allowed

@@ -79,7 +79,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     data = last.baseline.data
     if not any(each.written for each in data.original_copies(store)):  # `written` is False only in an anonymous volume
         return Coverage.NOT_EXERCISED, message("The application wrote nothing to it")
-    if data.survived is None:  # it is recorded when the restore begins, so the drill ended after a backup
+    if data.survived is None:  # it is recorded when the restore begins, so these checkpoints include no restore
         return Coverage.NOT_EXERCISED, message("Its tasks still have it, but no restore was tested")
     survivors = data.survived.get(store.name, ())  # the nodes whose copy the disaster spared
     survival_note = message("It was in place on {machines:,} before the restore began", machines=survivors)

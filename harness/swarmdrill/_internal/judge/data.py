@@ -125,7 +125,7 @@ def is_volatile(group: FileGroup) -> bool:
     """Whether the application writes to these files, so that their content cannot be compared."""
     # The files were restored (`inherited`: older than their tasks), and those tasks have modified them since.
     is_updated_since_restore = group.inherited and group.rewritten and group.content == "other"
-    # `busy` files were already changing while the backup ran.
+    # `busy` files were already changing before the disaster.
     return group.kind == "file" and group.content != "same" and (group.busy or is_updated_since_restore)
 
 
@@ -158,7 +158,7 @@ def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
             return all(each.content == "same" for each in groups if each.kind == "file")
         if copy.machine == original.machine:  # the same directory, unless it was wiped
             return not _has_lost_all_files(groups)
-    # After a restore, or on another node, every file must match. An original without files has nothing to lose.
+    # After a restore, or on another node, no file may be damaged. An original without files has nothing to lose.
     return count_files(groups) == 0 or not any(map(damage_kind, groups))
 
 

@@ -62,7 +62,7 @@ class FileGroup:
 
     kind: str  # `file`, `directory` or `marker`
     content: Content
-    busy: bool = False  # the application changed the files while the backup ran
+    busy: bool = False  # the application changed the files between the start of the last backup and the disaster
     inherited: bool = False  # the files are older than the tasks that now mount them, so those did not create them
     rewritten: bool = False  # the files were modified after those tasks were created, even if to the same content
     access: tuple[str, str] | None = None  # "owner and mode" in the baseline and now; None if unchanged

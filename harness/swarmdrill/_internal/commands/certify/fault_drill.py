@@ -241,7 +241,7 @@ class _FaultDrill:
         """Return the generations (versions of the data) that a restore is compared with.
 
         "attempt" is the data at the start of the backup, and "live" the data just before the disaster. Some callers add
-        "last-good", from the good backup before it. `NEW_BACKUP_GENERATIONS` excludes that; the other sets accept it.
+        "last-good", from the good backup before it. Each `*_GENERATIONS` lists those that a restore may yield.
         """
         return {"attempt": attempt, "live": self._backups.live_contents}
 
@@ -285,7 +285,9 @@ class _FaultDrill:
             return
         for files in choose_files_to_damage(good_backup.new_files, good_backup.files.listing):
             with trace.phase("restore a damaged backup"):
-                if not is_damage_unnoticed(self._restore_damaged_backup(good_backup, files)):  # the restore noticed
+                if not is_damage_unnoticed(
+                    self._restore_damaged_backup(good_backup, files)
+                ):  # the damage had an effect
                     return
         doubt = message("The fault did not take effect: the restore worked although every file was truncated")
         self._add_trial(FaultTrial(Fault.BACKUP_DAMAGED, doubts=(doubt,)))
@@ -306,7 +308,7 @@ class _FaultDrill:
         live_restore = self.restores.restore_in_place(generations)
         trial = replace(trial, live_restore=live_restore)
         self._update_trial(position, trial)
-        if not assess_restore(live_restore, ANY_BACKUP_GENERATIONS).problems:  # it left the running swarm intact
+        if not assess_restore(live_restore, ANY_BACKUP_GENERATIONS).problems:  # it exited 0 and the swarm is intact
             restore = self.restores.restore_after_disaster(damaged_files, generations, DAMAGED_BACKUP_GENERATIONS)
             trial = replace(trial, restore=restore)
             self._update_trial(position, trial)

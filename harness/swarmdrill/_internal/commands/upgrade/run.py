@@ -228,7 +228,7 @@ def _run_step(
     began = time.time()
     placements = comparison.read_placements(cluster)
     includes_leader = current_leader(cluster) in (*names, "")  # "" is an unknown leader, which may be any of them
-    calls: Sequence[Call] = ()  # the management commands that were tried while the managers' versions differed
+    calls: Sequence[Call] = ()  # the management commands that were tried after the change
     failures: dict[str, str] = {}  # the text of each failed workload check, by its cause
     with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
         change = installer.change_engine(machines, engine)

@@ -36,7 +36,7 @@ from swarmdrill._internal.pipeline.health import read_drill_health
 
 PLUGIN_NAME = "swarmdrill-backup"  # the pytest plugin that holds the request, which is never written anywhere
 COPY_SECONDS = 300
-# Extract sparsely, because a Raft log segment is preallocated with 64 MB, nearly all of it zeros.
+# A Raft log segment is preallocated with 64 MB, nearly all of it zeros. tar writes them out despite `--sparse`.
 _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
 
 
