@@ -92,7 +92,7 @@ class Judge:
     def look(self, service: ProbeService) -> None:
         """Wait for the swarm to recover, check it, and store the result in `reasons` and `marks`.
 
-        `service` is the probe service. Raises LabBroken if nothing failed but a required check could not be made.
+        `service` is the probe service. Raises LabBroken if the swarm or the canaries cannot be read.
         """
         checkpoint = self._wait_for_recovery(service)
         self.reasons = list(checkpoint.assess().failures)

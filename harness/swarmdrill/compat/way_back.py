@@ -140,14 +140,14 @@ class _LeaderPoll:
         if leader := next((view.leader for view in views if view.leader), None):
             return Done(leader)
         why = join_messages(view.describe() for view in views)
-        # There is no leader. Keep waiting while any manager is in a swarm, even a broken one ("error").
+        # There is no leader. Keep waiting while any manager is unlocked and in a swarm, even a broken one ("error").
         states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
         # An engine that is running but reports no swarm state may still be starting.
         starting_pids = (dockerd_pids(each) for each in self.cluster.managers if not states[each.name].state)
         if any(state.state in ("active", "pending", "error") for state in states.values()) or any(starting_pids):
             self.inactive_since = None
             return NotYet(why)
-        # No manager is in a swarm or starting. Give up once that has lasted for SETTLED_SECONDS.
+        # Every manager is stopped, locked or outside a swarm. Give up once that has lasted for SETTLED_SECONDS.
         if self.inactive_since is None:
             self.inactive_since = time.time()
         waited = time.time() - self.inactive_since

@@ -67,7 +67,7 @@ class BackupSet:
 
 class _Backup(NamedTuple):
     files: StateFiles  # the raw content, including the Raft log
-    inspection: Inspection  # what was decoded from the files; its `state` is None if the backup is locked
+    inspection: Inspection  # what was decoded from the files; its `state` is None if it is locked or damaged
 
 
 def assess_backup_set(

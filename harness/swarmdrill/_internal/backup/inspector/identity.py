@@ -96,7 +96,7 @@ def _is_direct_issuer(issuer: x509.Certificate, certificate: x509.Certificate) -
 
 def key_matches_certificate(private_key: bytes, certificate: bytes, unlock_key: bytes = b"") -> bool:
     """Whether a private key matches the certificate. `unlock_key` decrypts it. Raises one of PARSE_ERRORS."""
-    pem = _SWARMKIT_PEM_HEADERS.sub(b"", private_key).replace(b"-----\n\n", b"-----\n")  # only SwarmKit reads them
+    pem = _SWARMKIT_PEM_HEADERS.sub(b"", private_key).replace(b"-----\n\n", b"-----\n")  # other parsers reject them
     derived_key = load_pem_private_key(pem, password=unlock_key or None).public_key()
     certified_key = x509.load_pem_x509_certificate(certificate).public_key()
     encoding = Encoding.DER, PublicFormat.SubjectPublicKeyInfo

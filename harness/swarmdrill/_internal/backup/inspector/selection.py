@@ -45,7 +45,7 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
 def _is_properly_named(files: StateFiles, location: Path) -> bool:
     source, _ = files.location  # the directory or archive that was read
     path = Path(str(source))
-    # Both tests are needed: only the first accepts m.tar.1, and only the second the formats other than tar.
+    # Both tests are needed: only the first accepts m.tar.bak, and only the second the formats other than tar.
     has_archive_name = archives.has_archive_name(path) or archives.has_definite_archive_name(path)
     return path == location or has_archive_name or path.is_dir()
 

@@ -1,8 +1,8 @@
 """Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk.
 
 A state directory is a copy of /var/lib/docker/swarm. `StateFiles.location` is (backup, path inside the backup).
-A file with a definite archive name, such as m.tar.gz, must be a readable archive. One with a possible archive name,
-such as m.tar.1, must be so only if it also starts like an archive. A file without swarm state is an `UnidentifiedFile`
+A file with a definite archive name, such as m.tar.gz, is expected to be an archive. One with a possible archive name,
+such as m.tar.bak, is so only if it also starts like an archive. A file without swarm state is an `UnidentifiedFile`
 at first. It becomes a failed backup if it resembles a good one, such as another day's archive from the same job.
 """
 
@@ -314,7 +314,7 @@ def _read_pipe(path: Path) -> archives.PipedArchive:
 
 
 def _has_possible_archive_name(path: Path) -> bool:
-    return archives.has_archive_name(path) and ".log" not in path.suffixes  # m.tar.1 may be an archive, m.tar.log not
+    return archives.has_archive_name(path) and ".log" not in path.suffixes  # m.tar.bak may be one, m.tar.log not
 
 
 def _has_decrypted_copy(file: Path) -> bool:

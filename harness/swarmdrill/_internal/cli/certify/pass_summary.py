@@ -39,7 +39,7 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
 
 
 def _describe_passed_faults(certificate: Certificate) -> Iterator[Message]:
-    if report := certificate.faults:  # from `certify --fault`, which disrupts the backup in several ways
+    if report := certificate.faults:  # disruptions of the backup, from `--fault` or the drill file
         passed = [fault.value for fault in report.table() if faults.overall_status(report, fault) is CheckStatus.HOLDS]
         yield message("faults passed: {names:,}", names=passed)
 
@@ -66,7 +66,7 @@ def _fit_warnings(warnings: list[tuple[Message, Message]], max_lines: int) -> li
 
 
 def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
-    """Yield one line naming what was skipped, has an unknown result, or was not exercised (needed no restore)."""
+    """Yield one line naming what was skipped, has an unknown result, or was not exercised (no restore proved it)."""
     # A coverage row says how well one item, such as a volume, was tested. Keep each item's worst row of all disasters.
     rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
     unchecked = [*_list_unchecked(certificate, rows)]

@@ -116,7 +116,7 @@ def paths_in_arguments(user_argv: Sequence[str]) -> list[Path]:
 
 
 def _settings_as_options(settings: Settings) -> dict[str, str]:
-    """Map the pytest argument of each non-default setting, such as `--swarmdrill-engine=26.1.5`, to its origin."""
+    """Map each non-default setting's pytest argument, prefixed to avoid other plugins' options, to its origin."""
     origin_by_option = {}
     for option, text in non_default_settings(settings).items():
         argument = option.prefixed_flag if option.is_flag else f"{option.prefixed_flag}={text}"

@@ -47,7 +47,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     # `arguments.after` is --to, the target version. The configured daemon.json can be checked only against a target.
     if arguments.after:
         arguments.daemon_json = settings.daemon_json
-    # A rehearsal is a trial upgrade in a lab. It needs --from, and this function runs only without that.
+    # A rehearsal is a trial upgrade in a lab. This function runs only if no option, such as --from, requests one.
     has_rehearsal_option = any(vars(arguments).get(name) for name in _REHEARSAL_OPTIONS)
     allows_no_failures = arguments.max_failed == 0  # --max-failed=0 is set too, although 0 is falsy
     if arguments.depth != Depth.QUICK or has_rehearsal_option or allows_no_failures:

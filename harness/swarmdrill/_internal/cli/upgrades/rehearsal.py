@@ -39,7 +39,7 @@ SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "upgrade.py"
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Validate the request, print the plan, run the preflight checks and rehearse the upgrade.
 
-    A matrix (several pairs of versions) and --trials (repeated rehearsals) are batches, which other modules run.
+    A matrix (several pairs of versions) and --trials (repeated rehearsals) are passed on to `matrix` and `trials`.
     --plan stops after printing the plan. `arguments.before` is --from, and `arguments.after` is --to.
     """
     # Remove the previous decision first, so that a rejected request cannot leave it behind.
