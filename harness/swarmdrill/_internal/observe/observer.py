@@ -190,7 +190,7 @@ class Observer:
     probe_service: ProbeService | None = None  # without one, `add_details` only compares the Raft logs
     recreate_probe_service: bool = False  # if it is missing; for procedures that recreate the swarm's objects
     ignored_fields: Sequence[IgnoredField] = ()  # left out when the swarm's objects are read
-    read_probes: Callable[[], Mapping[str, ProbeResult]] = dict  # runs the user's probes; by default, there are none
+    read_probes: Callable[[], Mapping[str, ProbeResult]] = dict  # returns the results of the user's probes, if any
     # Returns the managers that kept their state through a restore, and whether each was restarted.
     read_unrestored_managers: Callable[[], Mapping[str, bool]] = dict
     scheduling_test: SchedulingTest = field(default_factory=SchedulingTest)

@@ -135,7 +135,6 @@ class TaskReader:
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
         self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
-        # Only a task that started during or after the action can have crashed because of it.
         since_action = [each for each in ended if each.started_at >= action_started_at]
         failed = [each for each in since_action if each.task_id in self._failed]  # as Swarm judged them
         crashed = [each for each in failed if each.exit_reason == "other"]  # not those that went down with the engine

@@ -93,7 +93,7 @@ def _check_swarm(deployment: Deployment, backup_number: int, started_at: float, 
     """Wait for the swarm to recover from a backup, add any failures to the journal, and return the observation."""
     context = deployment.context
     stage = message("backup {number}", number=backup_number)
-    checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS  # a damaged workload cannot recover
+    checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS
     data = context.data_tracker.baseline  # the volumes' expected contents
     baseline = Baseline(deployment.baseline, context.requires_same_ids, stable_seconds=_STABLE_SECONDS, data=data)
     checkpoint = check_recovery(context, stage, create_observer(deployment, started_at), baseline, checks)

@@ -71,7 +71,7 @@ def read_drill_health(
 
     `reasons` are the drill's failures. `intended_faults` are those that the user's steps may cause on purpose.
     """
-    with trace.polling():  # keeps these commands out of the report's steps
+    with trace.polling():  # marks these commands as swarmdrill's own reads
         machines = read_health(cluster, intended_faults).machines
         reachable = cluster.of_machines([cluster.machine(each.name) for each in machines if not each.unreachable])
         logs = docker_failures.read_engine_logs(reachable)

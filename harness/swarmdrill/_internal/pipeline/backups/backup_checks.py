@@ -44,7 +44,7 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
         line = title_of(run.step)
         output = run.result.output_tail.strip().splitlines()[-_OUTPUT_LINES:]
         evidence = (f"$ {run.step.run.strip()}", *output)
-        status = run.result.exit_code  # None if it timed out
+        status = run.result.exit_code  # None after a timeout or a lost connection
         if status is None or run.result.interruption:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)
         else:

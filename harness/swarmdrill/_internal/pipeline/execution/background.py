@@ -56,7 +56,7 @@ def upload_script(machine: Machine, name: str, script: str, stdin: str) -> None:
 def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None, Message, str]:
     """Run an uploaded script. Return its exit status, why it was cut short (or empty), and the end of its output.
 
-    After `timeout` seconds on the lab's clock, the script and its children are killed and the status is None. If the
+    After `timeout` seconds (more on a slow host), the script and its children are killed and the status is None. If the
     script reboots its machine, this waits for the boot. Raises MachineUnreachable if the machine stays silent.
     """
     unit = f"swarmdrill-step@{name}"

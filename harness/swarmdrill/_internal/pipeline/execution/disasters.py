@@ -252,9 +252,7 @@ def _plan_with_replacements(plan: Plan, replacement_names: Mapping[str, str]) ->
 
 
 def _all_managers_but_one(roles: MachineRoles) -> Sequence[Machine]:
-    return [
-        machine for machine in roles.cluster.managers if machine.name != roles.any_follower
-    ]  # one follower survives
+    return [machine for machine in roles.cluster.managers if machine.name != roles.any_follower]
 
 
 _DISASTERS: Mapping[Disaster, Callable[[DisasterTarget], MachineRoles]] = {

@@ -17,7 +17,7 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun, 
 from swarmdrill._internal.pipeline.request.drill_file import Drill, Step
 from swarmdrill._internal.pipeline.request.python_procedure import ProcedureClass
 
-_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)  # these do not count as lab failures
+_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)  # LabBroken, but not the lab's fault
 _HOST_EXHAUSTION_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)  # a Python class runs on this host
 
 
@@ -50,7 +50,7 @@ class PythonProcedure:
 
     def __init__(self, name: str, procedure: ProcedureClass, runner: StepRunner) -> None:
         self._name, self._procedure, self._runner = name, procedure, runner
-        self._backups: list[object] = []  # the return values of the class's `backup`, which its `restore` receives
+        self._backups: list[object] = []  # the return values of the class's `backup`; its `restore` receives the last
 
     def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:
         def back_up() -> None:

@@ -125,7 +125,7 @@ class CommandExit:
     """The result of a command. `error_lines` are the first error messages in its whole output, ready for a report."""
 
     exit_code: int | None
-    interruption: Message  # why there is no exit code, such as a timeout; otherwise empty
+    interruption: Message  # why it was cut short, such as a timeout or a reboot (exit code 1); otherwise empty
     output_tail: str
     connection_lost: bool = False
     error_lines: tuple[str, ...] = ()

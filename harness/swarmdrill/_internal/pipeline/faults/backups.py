@@ -177,7 +177,7 @@ class BackupRunner:
         poll_write = partial(context.monitor.poll_write_since, self._last_backup_ended_at)
         context.cluster.wait(message("a write succeeds after the last backup"), poll_write, seconds=_WRITE_WAIT_SECONDS)
         leader = wait_for_leader(context.cluster)
-        # The monitor keeps creating configs to test that the swarm accepts writes. Forget those that a restore removed.
+        # The monitor keeps creating configs, which reveal lost writes. Forget those that a restore removed.
         written_configs = {each.name for each in context.monitor.timed_writes}
         context.monitor.discard_writes(written_configs - set(list_object_names(leader.engine, "config")))
         state = read_user_objects(leader).without(context.ignored_fields)

@@ -106,7 +106,7 @@ def _worst_status(fault: Fault, name: Property, trials: Sequence[TrialResult]) -
     # `safe-restore` applies only to a damaged backup, and the other properties only to the other faults.
     if (fault is Fault.BACKUP_DAMAGED) != (name is Property.SAFE_RESTORE):
         return CheckStatus.NOT_APPLICABLE
-    statuses = [each.properties[name] for each in trials if each.properties]  # empty if the fault had no effect
+    statuses = [each.properties[name] for each in trials if each.properties]  # a skipped or doubtful trial has none
     statuses += [CheckStatus.UNKNOWN for each in trials if each.unknown_causes and not each.properties]
     return max(statuses, key=[*CheckStatus].index, default=CheckStatus.NOT_CHECKED)  # the enum lists the worst last
 

@@ -46,7 +46,7 @@ mount -t overlay -o "$layers,metacopy=on,redirect_dir=on" full "$path" || mount 
 _UNMOUNT = 'umount --lazy "$path"'
 _CLEAN_UP = f"umount --lazy {_UPPER}/* 2>/dev/null; rm -rf {_UPPER} {_LOWER}"
 _MOUNT_READ_ONLY = 'mount --bind "$path" "$path" && mount -o remount,bind,ro "$path"'
-_TRY_WRITE = (  # writes one page more than the free room, and prints dd's error
+_TRY_WRITE = (  # tries to write more than a full directory has room for, and prints dd's error
     f'LC_ALL=C dd if=/dev/zero of="$path/.swarmdrill-probe" bs={_ROOM_BYTES + _PAGE_BYTES} count=1 2>&1; '
     'rm -f "$path/.swarmdrill-probe" 2>/dev/null; true'
 )

@@ -346,7 +346,7 @@ class Monitor:
             self.timed_writes.append(TimedWrite(name, requested_at=began_at, acknowledged_at=time.time()))
 
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
-        """Run each exec probe when due. While it finds no container, retry at once: it is cheap and times recovery."""
+        """Run each exec probe when due. Without a container, retry at each poll: it is cheap and times recovery."""
         due_at = dict.fromkeys(probes, 0.0)  # monotonic times
         slowdown = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
         while not self._stop_event.wait(EXEC_POLL_SECONDS * slowdown):

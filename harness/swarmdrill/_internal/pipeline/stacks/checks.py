@@ -1,7 +1,7 @@
 """Find what would stop a stack from running in a lab, and yield error messages with the file, line and fix.
 
 A stand-in is a built-in image that replaces a service's own. A `Need` is an object or path that a stack uses but does
-not create; `external` in drill.yaml must provide it. `stack.with_location` adds a YAML key's file and line to a text.
+not create; `external` in drill.yaml can provide it. `stack.with_location` adds a YAML key's file and line to a text.
 """
 
 import os

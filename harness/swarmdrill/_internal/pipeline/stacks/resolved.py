@@ -74,7 +74,7 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
         text = message("{name} is not set. Export it, or add it to `variables` in the drill file.", name=name)
         errors.append(use.file.error_at(use.key_path, text).message)
     placeholders = choose_placeholders(sources, variables) if unset_variables else {}  # to find the other errors too
-    values = {**variables, **placeholders}  # a placeholder stands in for each unset variable
+    values = {**variables, **placeholders}
     try:
         model = _resolve_with_docker(sources, values)  # None if the client is missing or too old
     except UsageProblem as problem:
