@@ -285,9 +285,7 @@ class _FaultDrill:
             return
         for files in choose_files_to_damage(good_backup.new_files, good_backup.files.listing):
             with trace.phase("restore a damaged backup"):
-                if not is_damage_unnoticed(
-                    self._restore_damaged_backup(good_backup, files)
-                ):  # the damage had an effect
+                if not is_damage_unnoticed(self._restore_damaged_backup(good_backup, files)):  # the damage took effect
                     return
         doubt = message("The fault did not take effect: the restore worked although every file was truncated")
         self._add_trial(FaultTrial(Fault.BACKUP_DAMAGED, doubts=(doubt,)))
