@@ -235,7 +235,7 @@ def test_copies_from_different_raft_positions_are_reported(
 ) -> None:
     """Each pair is one manager's last log index and commit index, starting with manager1.
 
-    A manager is reported if it has committed entries that a majority lacks, because an election may discard them.
+    The manager furthest ahead is reported if a majority lacks its committed entries, and so can elect another leader.
     """
     positions = {f"manager{number}": raft_position(*each) for number, each in enumerate(last_and_commit, 1)}
     findings = list(backup_checks.check_log_positions(positions))

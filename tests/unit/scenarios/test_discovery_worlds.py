@@ -275,7 +275,7 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
     }
     last_verdict = [event for event in lab.events if isinstance(event, VerdictGiven)][-1]
     observed = str(last_verdict.observed)
-    # 200 s is below the usual limit of 240 s: the wait ends early if stale interfaces keep rejecting tasks.
+    # The first wait (at most 60 s) ends early, as stale interfaces keep rejecting tasks. The second takes all 180 s.
     assert "not served; tasks run: more than 200 s (timed out waiting until " in observed
     assert "no task of web runs on manager1 and worker1" in observed
     assert (

@@ -74,7 +74,7 @@ def test_user_without_a_home_gets_the_projects_directory(tmp_path, monkeypatch):
 
 
 def test_work_directory_from_an_option_variable_or_ini_file_overrides_the_default(monkeypatch):
-    Path(".swarmdrill").mkdir()  # otherwise, the project's existing directory would be chosen
+    Path(".swarmdrill").mkdir()  # without an override, this directory would be chosen
     assert read_settings(ini={"swarmdrill_state_dir": "ini"}).state_dir.name == "ini"
     monkeypatch.setenv(locations.STATE_VARIABLE, "variable")
     assert read_settings().state_dir.name == "variable"
