@@ -152,7 +152,7 @@ def files_containing_key(machine: Machine, directory: str, unlock_key: str) -> t
 def key_encodings(unlock_key: str) -> tuple[str, ...]:
     """Return the key's 32 bytes in base64 at all three alignments, to find it inside text such as PEM headers."""
     raw = b64decode(unlock_key.removeprefix(KEY_PREFIX) + "=")
-    # Drop the characters at both ends that also encode bits of the neighbouring bytes: the last four, and the first
+    # Drop the characters at both ends that may also encode bits of the neighbouring bytes: the last four, and the first
     # 0, 2 or 3, depending on whether 0, 1 or 2 bytes precede the key in its 3-byte base64 group.
     encodings = [b64encode(bytes(preceding_bytes) + raw).decode() for preceding_bytes in (0, 1, 2)]
     return tuple(text[start:-4] for text, start in zip(encodings, (0, 2, 3), strict=True))

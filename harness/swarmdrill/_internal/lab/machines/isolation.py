@@ -25,7 +25,7 @@ class Destination:
 
     @classmethod
     def parse(cls, text: str) -> "Destination":
-        """Parse `LAB_HOST_ENTRY` or `HOST:PORT`. Raises ValueError."""
+        """Parse `LAB_HOST_ENTRY` or `HOST[:PORT]`. Raises ValueError."""
         match = re.fullmatch(_DESTINATION_PATTERN, text, re.ASCII)
         port = int(match["port"]) if match and match["port"] else None
         if not match or (port is not None and not 1 <= port <= 65535):

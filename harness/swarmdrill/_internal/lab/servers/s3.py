@@ -21,7 +21,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 
 _PACKAGE = "seaweedfs=4.18"
 _STORAGE = "/var/lib/seaweedfs"
-# SeaweedFS's internal servers listen here. Its S3 gateway, the only part that others reach, occupies 127.0.0.1.
+# SeaweedFS's internal servers listen here, because its S3 gateway (the only part that others reach) takes 127.0.0.1.
 _INTERNAL_ADDRESS = "127.0.0.2"
 FILER_URL = f"http://{_INTERNAL_ADDRESS}:8888"  # SeaweedFS's filer, which shows the objects as files below /buckets.
 _RECONFIGURE_SECONDS = 30

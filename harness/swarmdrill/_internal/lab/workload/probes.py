@@ -76,7 +76,7 @@ Probe = Callable[[Machine, ServingTask, Sequence[ServingTask]], Collection[str]]
 class ProbeService:
     """A global service on an overlay network, used as a probe. `port` is its published ingress port, if any.
 
-    The `wait_` methods raise ConditionNotMet on a timeout, which is scaled (multiplied by --timeout-scale). They raise
+    The `wait_` methods raise ConditionNotMet on a timeout, which is scaled by the lab's time scale. They raise
     LabBroken if a machine is unreachable or the task's image lacks a program for the probe.
     """
 

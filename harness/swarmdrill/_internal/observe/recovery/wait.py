@@ -49,7 +49,7 @@ def wait_for_recovery(
         observation = observer.add_details(observer.observe_basics())
         if check_containers in checks and any(map(_is_within_grace_period, observation.unmanaged)):
             observation = _wait_out_grace_period(observer, observation)
-    if observation.leader:  # clean up after the full observations' test of whether tasks get scheduled
+    if observation.leader:  # remove the service with which the basic observations test scheduling
         observer.scheduling_test.remove(observer.cluster.machine(observation.leader))
     checkpoint = Checkpoint(stage, baseline, observation, tuple(map(check_id, checks)), stopped_early)
     trace.observe(stage, join_messages(checkpoint.assess().problems, if_empty=message("the swarm has recovered")))
