@@ -21,7 +21,7 @@ class Lease:
     """A lab that this process holds until it calls `release` or `leave_running`."""
 
     lab: Lab
-    lab_settings: Settings  # the settings that the lab was booted with
+    lab_settings: Settings  # the settings that the lab was booted or borrowed for
     cluster: Cluster
     is_borrowed: bool  # the lab existed before (`--reuse`), and is never removed
     _clock: Clock

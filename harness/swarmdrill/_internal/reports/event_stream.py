@@ -1,7 +1,7 @@
 """Parse the records of a transcript's `events.jsonl` back into events. `transcript` describes the format.
 
 Each record has one translatable message, which `from_record` returns. If an event has several texts, they are that
-message's arguments. `Looked` is a periodic sample of one machine, and `LooksBegan` marks the start of the sampling.
+message's arguments. `Looked` is a sample of one machine's state, and `LooksBegan` marks the start of the sampling.
 """
 
 import json

@@ -103,7 +103,7 @@ def _walk(path: Path) -> Iterator[Path]:
 
 
 def may_exist_on_nodes(entry: str) -> bool:
-    """Whether a path is in a system directory that every node has. Such a path needs no entry in drill.yaml."""
+    """Whether a path is in a system directory that every node has, so that only a lab can tell if it is missing."""
     system = r"/(bin|boot|dev|etc|lib|opt/procedure|run|sbin|usr|var/(backups|cache|lib|log|run|tmp))/.*|/(mnt|media)/"
     return re.fullmatch(system, entry) is not None
 

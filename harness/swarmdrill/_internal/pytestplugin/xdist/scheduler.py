@@ -26,7 +26,7 @@ _ITEMS_PER_WORKER = 2  # the running item and the next one
 
 
 class UnitScheduling(LoadScheduling):
-    """Gives a worker an item from outside its own unit, which may need a new lab, only if it would finish earlier.
+    """Gives a worker another's item, or an unowned one that needs an extra lab, only if it would finish earlier.
 
     A worker always has two items or is told to shut down, because xdist 3.9 starts an item only when it knows the next
     one (remote.py). A node id without an estimate has the default shape and takes no time.

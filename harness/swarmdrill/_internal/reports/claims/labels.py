@@ -1,4 +1,4 @@
-"""Format the labels that the claims reports share. A claim is a public statement about Swarm, and a trial is one run
+"""Format the labels that the claims reports share. A claim is a statement about Swarm, and a trial is one run
 that tests it. A cell has one claim's trials on one lab setup, and its finding is their combined result.
 
 `kind` is "claim", or "trouble" for a known issue, which "holds" if it is reproduced. `counts.evidence_count` is the

@@ -102,7 +102,7 @@ def _combine_runs(runs: Sequence[ShardRun], known_missing: Sequence[Message], fa
 
 def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
     """Add a shard's nonzero exit code as a problem, but only if that worsens the merged status so far."""
-    last_command = attempts.read_last_attempt(shard.directory)  # the swarmdrill command that ran the shard
+    last_command = attempts.read_last_attempt(shard.directory)  # the command that ran the shard, if recorded
     if last_command and last_command.status is not None:
         exit_code = status = last_command.status  # swarmdrill's exit codes are the values of `ExitStatus`
     else:  # only pytest's own exit code is known, so translate it to an `ExitStatus`
