@@ -77,7 +77,7 @@ class ProbeService:
     """A global service on an overlay network, used as a probe. `port` is its published ingress port, if any.
 
     The `wait_` methods raise ConditionNotMet on a timeout, which is scaled by the lab's time scale. They raise
-    LabBroken if a machine is unreachable or the task's image lacks a program for the probe.
+    LabBroken if a machine is unreachable, and HarnessError if the task's image lacks a program for the probe.
     """
 
     name: str
