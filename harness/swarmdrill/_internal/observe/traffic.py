@@ -81,7 +81,7 @@ def _overlay_paths(
 
 def _ports_to_test(service: Document, containers: Sequence[Container]) -> list[int]:
     """Return the ports that a service's containers declare or that it publishes; none if it has no container."""
-    declared = {port for each in containers for port in each.ports}
+    declared = {port for each in containers for port in each.ports}  # an image need not declare a published port
     return sorted(declared | {each["TargetPort"] for each in _tcp_ports(service)}) if containers else []
 
 

@@ -18,7 +18,7 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILI
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import servers
 
-# A network path between tasks that still fails after this long is recorded as not working in the baseline.
+# A network path that still fails after this long is recorded as not working in the baseline.
 _PATH_WAIT_SECONDS = 15
 _NETWORK_CHECKS = judge_checks.check_discovery, judge_checks.check_traffic
 _BASELINE_CHECKS = *judge_checks.SWARM_CHECKS, *_NETWORK_CHECKS, judge_checks.check_objects, judge_checks.check_secrets

@@ -39,7 +39,7 @@ class RecoveryTimes:
         self.problems = {}
         if observation.discovery:  # a description of a problem with service discovery
             self._discovery_seen_failing = True
-        listed_stores = (store for store in baseline.data.stores if store.is_listed)  # drill.yaml's volumes and binds
+        listed_stores = (store for store in baseline.data.stores if store.is_listed)  # checked by files or by a query
         if any(baseline.data.destroyed_copies(store) for store in listed_stores):
             self._record_data_restore(baseline, observation)
         for name, phase_checks in _CHECKS_BY_PHASE.items():

@@ -27,7 +27,7 @@ _MISSING_PART_KEYS = (
     "{file} is truncated, so the log is incomplete",
     "the entries {first} to {last} are missing",
 )
-# Each machine's log from `on_machines/watch-engine`: Unix time and event (`up`, `down`, or a `hot` or `cold` copy).
+# Each machine's log from `on_machines/watch-engine`: Unix time and event (`up`, `down`, `hot`, `cold` or `crashed`).
 EngineActivity = Mapping[str, Sequence[tuple[float, str]]]
 
 

@@ -27,7 +27,7 @@ _SYSTEM_PATH = re.compile(
     r"usr(/local|/share)?|(boot|dev|proc|sys|(usr/)?(s?bin|lib)|(var/)?run|etc/(docker|ssh|systemd)|"
     r"var/lib/(docker|containerd|swarmdrill))(/.*)?)"
 )
-# The disasters that lose a node's disk, and with it any backup that is stored there (the drill's `keep` paths).
+# The disasters that lose a worker's disk or those of all managers, with any backup there (the drill's `keep` paths).
 _DISK_DISASTERS = {Disaster.ALL_MANAGERS_LOST, Disaster.NEW_MACHINES, Disaster.EVERYTHING_LOST, Disaster.WORKER_LOST}
 _DISASTERS_THAT_SPARE_VOLUMES = {
     Disaster.STACK_REMOVED,

@@ -23,7 +23,7 @@ _SHRINK_TOLERANCE_BYTES = 4096
 class _Entry(NamedTuple):
     """A line of a manifest. Times are Unix times."""
 
-    key: str  # a hash of the file's name
+    key: str  # a hash of the file's path within the volume
     kind: str  # file, directory or marker
     access: str  # owner and mode
     checksum: str

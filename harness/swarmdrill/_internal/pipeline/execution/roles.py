@@ -20,7 +20,7 @@ LEADER_WAIT_SECONDS, NODE_LIST_TIMEOUT_SECONDS = 30, 2
 class MachineRoles:
     cluster: Cluster
     client: Machine  # the machine outside the swarm from which it is managed
-    leader: str = ""  # empty if the managers report none
+    leader: str = ""  # the manager that led when the roles were assigned, or its replacement
     any_follower: str = ""  # the manager that runs the steps with `on: any-follower`
     # For each replacement machine with a new name: the name and address of the machine that it replaces.
     predecessors: Mapping[str, tuple[str, str]] = field(default_factory=dict)

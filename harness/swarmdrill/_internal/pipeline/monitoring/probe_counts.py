@@ -123,7 +123,7 @@ def increase_required_responses(samples: Samples, required_responses: Mapping[st
 
 
 def _samples_by_node(latest: Mapping[str, Sample], probe: str) -> dict[str, Sample]:
-    prefix = f"{probe}{NODE_SEPARATOR}"  # a probe without `{node}` has one sample, which gets the key ""
+    prefix = f"{probe}{NODE_SEPARATOR}"  # an exec probe's one sample names no node, so it gets the key ""
     return {name[len(prefix) :]: sample for name, sample in latest.items() if name == probe or name.startswith(prefix)}
 
 
