@@ -64,7 +64,7 @@ class Judge:
     Args:
         cast: the machines and their roles.
         way_back: the recovery, with its start time (`began`), probe monitor (`pulse`) and phase timings (`spans`).
-        started: the Raft logs with which the managers started, to detect unrestored state; None skips that check.
+        started: the managers' engine starts since before the restore, to detect unrestored state; None skips that.
         same_ids: whether restored objects must keep their ids; false if the procedure deploys them again.
 
     Attributes:
@@ -172,7 +172,7 @@ def restore_and_judge(course: Course, before: RestorePoint, *, state_goes_on: bo
     """Restore the last backup, and return a `Judge` that holds the result. Its `look` checks the swarm again.
 
     `state_goes_on` is true if the managers survived the disaster with state that is newer than the backup. The restore
-    must replace that state, so their Raft logs are noted first, to recognise a manager that keeps it.
+    must replace that state, so their dockerd logs are noted first, to recognise a manager that keeps it.
     """
     raft_starts = RaftStarts.from_current_logs(course.cast.cluster) if state_goes_on else None
     result = restore(course, before, state_goes_on=state_goes_on)

@@ -13,7 +13,7 @@ from swarmdrill._internal.observe.health import read_health
 
 
 def killed(cluster: Cluster) -> Sequence[str]:
-    """Name the reachable machines whose engines exited without logging why. An engine logs a stop or a failure."""
+    """Name the reachable machines whose engines are down after a kill (no cause logged) or resource exhaustion."""
     machines = read_health(cluster).machines
     fatal = (ExitKind.KILLED, ExitKind.EXHAUSTED)
     return [each.name for each in machines if any(end.kind in fatal and not end.restarted for end in each.exits)]

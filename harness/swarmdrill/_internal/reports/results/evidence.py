@@ -31,7 +31,7 @@ class TrialCounts:
     varied: int = 0  # the claim's outcome varied within the one trial
     unknown: int = 0  # includes trials that failed before reaching the claim
     broken: int = 0  # no verdict, because the lab broke
-    skipped: int = 0  # no verdict, because the machines lack a required capability
+    skipped: int = 0  # no verdict, because the lab or the procedure does not suit the scenario
 
     def __add__(self, other: "TrialCounts") -> "TrialCounts":
         return TrialCounts(*(getattr(self, field.name) + getattr(other, field.name) for field in fields(TrialCounts)))

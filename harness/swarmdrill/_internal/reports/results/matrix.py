@@ -121,7 +121,7 @@ def _build_cell(claim: Claim, column: Column, current_trials: RunRecordPairs, ou
     current = _group_by_scenario(claim, current_trials)
     outdated = _group_by_scenario(claim, outdated_trials)
     reference_run_ids = claim.written.runs  # the runs, possibly outdated, on which the expected outcome is based
-    # By scenario: whether the claim now holds more or less often than in those runs; None if trials are too few.
+    # By scenario: whether the claim's share differs from those runs' or the first campaign's; None if too few trials.
     rate_differs = {
         name: outcome_rate_differs(claim.id, records, [*outdated.get(name, ()), *records], reference_run_ids)
         for name, records in current.items()

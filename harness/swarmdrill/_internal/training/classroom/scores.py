@@ -43,7 +43,7 @@ class TraineeAttempt:
     seat: str
     challenge: str
     started: float  # when the lab was ready, in seconds since the epoch
-    # `shown`: `challenge solve` did the work. `left`: the lab was removed before the attempt ended.
+    # `shown`: `challenge solve` did the work. `left`: abandoned unsolved, or a game day that was stopped.
     state: Literal["working", "solved", "shown", "left"]
     seconds: float | None  # until the first successful `check`, until `solve`, or until now; None if `left`
     hints: int  # the number of hints shown in that time

@@ -137,7 +137,7 @@ def is_command_shown(command: str, *, in_phase: bool) -> bool:
 
 
 def select_demo_records(records: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    """Yield the phases, their commands, the observations and the verdicts. Temporary paths become base names."""
+    """Yield the phases, the commands that a demo shows, and the `_KEPT_EVENTS`. Temporary paths become base names."""
     phase_ids = {each["id"] for each in records if each["event"] == "StepStarted" and each["phase"]}
     for each in records:
         kind = each["event"]
