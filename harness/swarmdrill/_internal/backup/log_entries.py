@@ -27,7 +27,7 @@ _ENTRY_KINDS = {int(kind): kind for kind in EntryKind}
 
 @dataclass(frozen=True)
 class LogEntry:
-    """A Raft entry. Each manager encrypts with its own key but the same overhead, so only `size` is comparable."""
+    """A Raft entry. Each manager encrypts with its own key but the same overhead, so payloads compare by `size`."""
 
     index: int
     term: int

@@ -63,7 +63,7 @@ class ConditionNotMet(SwarmdrillError, AssertionError):
 
     @property
     def is_due_to_election(self) -> bool:
-        """True if the error rests on a single sample that may be transient, and so proves nothing."""
+        """Whether the error is only due to a Raft leader election, which is transient, and so proves nothing."""
         return False
 
 

@@ -40,8 +40,8 @@ _INFO_OPTIONS = {  # options of swarmdrill or pytest that only print information
 class Subcommand:
     """A subcommand. Its `module` in this package has `run(arguments, settings)` and maybe `add_arguments(parser)`.
 
-    `help` is empty for unlisted commands, which Vagrant or a trainee's login calls. Unknown arguments are
-    forwarded in `arguments.rest`, and a command after `--` in `arguments.command`. A read-only subcommand does not
+    `help` is empty for unlisted commands, which Vagrant, a remote worker or a trainee's login calls. Unknown arguments
+    are forwarded in `arguments.rest`, and a command after `--` in `arguments.command`. A read-only subcommand does not
     create the state directory. A custom engine is given with `--engine-from` and `--base`.
     """
 

@@ -56,7 +56,7 @@ def _find_replica_nodes(tasks: Iterable[StoredObject]) -> Iterable[str]:
 
     def rank(task: StoredObject) -> tuple[bool, bool, float]:
         state = task.details["state"]
-        has_ended = state in ("complete", "shutdown", "failed", "orphaned")  # a cold backup also has unstarted tasks
+        has_ended = state in ("complete", "shutdown", "failed", "orphaned")  # a cold backup may have unstarted tasks
         created_at = task.created.timestamp() if task.created else 0
         return state == "running", has_ended, created_at
 

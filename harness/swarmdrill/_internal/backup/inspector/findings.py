@@ -156,7 +156,7 @@ def _check_certificate(
 
 
 def check_log_end(files: StateFiles, log: RaftLog) -> Iterator[Finding]:
-    """Yield a finding if the log's end is truncated or torn (half written). Complete segments end in zero padding."""
+    """Yield a finding if the log's end is truncated or torn (half written). An intact last segment ends in zeros."""
     last_segment = files.segments[-1]
     if not has_all_records(last_segment.content):
         yield Finding(

@@ -187,7 +187,7 @@ def _error_at_position(path: Path, position: LineAndColumn, reason: Message) -> 
 
 
 def read_yaml(path: Path) -> YamlFile:
-    """Read one YAML document. Raises UsageProblem with the position if it is unreadable, invalid or repeats a key."""
+    """Read one YAML document. Raises UsageProblem if it is unreadable, invalid or repeats a key."""
     text = read_text(path)
     try:
         return _load(path, _Loader(text))

@@ -44,7 +44,7 @@ class InputDigests:
         self._inputs = drill, stacks, procedure, daemon_json
         self.signed_digests = tuple(digest_input_files(drill, stacks, procedure))
         self._all_digests = {*self.signed_digests, *digest_private_files(drill, stacks)}
-        if daemon_json and daemon_json.is_file():  # not signed, because it may have passwords
+        if daemon_json and daemon_json.is_file():  # its digest is not signed, because it may have passwords
             self._all_digests.add(DrilledFile(daemon_json.name, sha256(daemon_json.read_bytes()).hexdigest()))
 
     def require_unchanged(self) -> None:

@@ -138,6 +138,6 @@ def _try_remove_lab(lab: Lab, settings: Settings, *, include_kept_by_others: boo
                 removal_phase = trace.phase("remove the lab in {directory}", directory=lab.directory)
             with removal_phase:
                 removal.remove_without_vagrant(lab)
-    except UsageProblem:  # another process holds the lock
+    except UsageProblem:  # another process holds the lock, or another user owns it
         return message("not removed: {directory} is in use", directory=lab.directory)
     return ""

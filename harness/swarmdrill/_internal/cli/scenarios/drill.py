@@ -62,7 +62,7 @@ class ExitStatusPlugin:
     def __init__(self) -> None:
         self._interrupted = False
         self._has_collection_error = False
-        self._statuses: set[str] = set()  # of the scenarios; "broken" means that the lab failed
+        self._statuses: set[str] = set()  # of the scenarios; "broken" means that the lab or the harness failed
 
     def pytest_keyboard_interrupt(self, excinfo: pytest.ExceptionInfo[BaseException]) -> None:
         """Note Ctrl-C or SIGTERM. Pytest also calls this hook for collection errors and for `pytest.exit`."""
