@@ -11,7 +11,7 @@ add_arguments = flags.add_arguments
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Rehearse the upgrade in a lab. Without --from or --from-backup, only run the preflight checks on the inputs."""
+    """Rehearse the upgrade in a lab, or only run the preflight checks if no option (such as --from) needs a lab."""
     with command_result.publishing_errors(), command_result.printing_only_the_result(arguments, settings):
         return _check_or_rehearse(arguments, settings)
 

@@ -252,7 +252,7 @@ def _run_step(
         requests=load.summarize_requests(monitor, deployment.required_responses, began, ended, names),
         discovery=failures.get(Cause.DISCOVERY_SPLIT, ""),  # the text of the service discovery failure, if any
         calls=calls,
-        serving=failures.get(Cause.NOT_SERVING, ""),  # the text of the probe failures, if any
+        serving=failures.get(Cause.NOT_SERVING, ""),  # the failed probes and the services without tasks, if any
         moved=comparison.count_moved_tasks(placements, comparison.read_placements(cluster)),
         exchanged=change.replacement_reason,  # why the nodes were replaced rather than upgraded in place
         back=move.is_downgrade,  # whether the step went back to an older version

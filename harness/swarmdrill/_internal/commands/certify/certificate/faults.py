@@ -56,7 +56,7 @@ def combine_reports(
 
 
 def overall_status(report: FaultReport, fault: Fault) -> CheckStatus:
-    """Return the worst status of the checks under `fault`. A trial that could not be decided counts as UNKNOWN."""
+    """Return the worst status of the checks that ran under `fault`. An undecided trial counts as UNKNOWN."""
     statuses = {*report.table()[fault].values()}
     if any(each.unknown_causes for each in report.trials if each.fault is fault):
         statuses.add(CheckStatus.UNKNOWN)

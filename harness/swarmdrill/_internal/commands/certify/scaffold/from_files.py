@@ -192,7 +192,7 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
             node_entries[name] = {key: restore_variables(value) for key, value in entry.items()}
     lab: dict[str, Any] = {"network": "isolated"}
     if managers > _DEFAULT_MANAGERS:
-        lab["managers"] = managers if managers % 2 else managers + 1  # a lab has an odd number of managers
+        lab["managers"] = managers if managers % 2 else managers + 1  # an even number needs `even_managers`
     lab |= {"workers": workers, "nodes": node_entries}
     return {key: value for key, value in lab.items() if value}  # an omitted key gets its default
 

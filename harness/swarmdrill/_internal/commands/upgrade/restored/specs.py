@@ -85,7 +85,7 @@ def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message
 
 
 def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> Iterator[Message]:
-    """Keep constraints on labels and roles. Turn others, such as node ids, into exclusions of lab machines by name."""
+    """Keep constraints on node labels and roles. Turn others, such as node ids, into exclusions of lab machines."""
     placement = spec["TaskTemplate"].setdefault("Placement", {})
     eligible = lab.eligible_machines(service)  # those whose original node was active and met all constraints
     portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL_PREFIX, ROLE))]

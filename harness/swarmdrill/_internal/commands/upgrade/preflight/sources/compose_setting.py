@@ -51,8 +51,8 @@ class Setting:
     def as_text(self) -> str:
         if isinstance(self.value, dict | list):
             raise self.invalid_value_error(message("a string"))
-        # Use the source text, to keep the spelling of a number such as 1.40. Skip this for a stack merged from several
-        # files (it has no YAML `root` node), because the source text of only one file is known.
+        # Use the source text, to keep the spelling of a number such as 1.40. Skip this for a resolved stack (it has no
+        # YAML `root` node): it may be merged from several files, and the source text of only one is known.
         spellings = self.compose.file.texts if self.compose.file.root else {}
         text = "" if self.value is None else spellings.get(self.path, str(self.value))
         variables = _VARIABLE_WITHOUT_DEFAULT.findall(text)

@@ -31,7 +31,7 @@ _CONVERTERS: Mapping[str, Callable[[Any], object]] = {
     "Int64Value": lambda wrapper: wrapper.value,
     "BoolValue": lambda wrapper: wrapper.value,
 }
-# DERIVED, in place of a field number, marks an API field that SwarmKit does not store.
+# DERIVED, in place of a field number, marks an API field that SwarmKit stores elsewhere or not at all.
 _OBJECT_MESSAGES = {
     object_type: {
         name: (number, _WIRE_TYPES.get(type_, type_)) for name, (number, type_) in fields.items() if number != DERIVED
