@@ -144,7 +144,7 @@ def check_containers(_: Baseline, now: Observation) -> Findings:
 
 
 def check_probes(baseline: Baseline, now: Observation) -> Findings:
-    """Each probe (an HTTP or TCP request from drill.yaml) gets as many good answers as in the baseline."""
+    """Each probe (an HTTP or TCP request, or a command, from drill.yaml) gets the required number of good answers."""
     if now.probes is None:
         yield now.report_unread(message("Probes"), "probes")
         return

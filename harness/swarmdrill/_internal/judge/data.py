@@ -1,9 +1,9 @@
 """Check that the tasks' volumes and bind mounts (stores) hold the same data as at the last backup.
 
 A copy is the live store on one node, not a backup of it. An original is a copy as the baseline recorded it, before the
-disaster. The drill puts a marker, a file with random content, in each copy. A query is a command from drill.yaml that
-prints application data. `copy.files[original.machine]` compares a copy with an original: it holds groups of files with
-the same result, such as "absent".
+disaster. The drill puts a marker, a file with random content, in each original that is listed for its files.
+A query is a command from drill.yaml that prints application data. `copy.files[original.machine]` compares a copy with
+an original: it holds groups of files with the same result, such as "absent".
 """
 
 from collections.abc import Iterable, Iterator, Sequence

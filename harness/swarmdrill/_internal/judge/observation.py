@@ -71,7 +71,7 @@ class Service:
     scheduled: int = 0  # the tasks that the managers still intend to run; drops when one ends and is not restarted
     running: tuple[TaskRun, ...] = ()  # healthy, as confirmed by the engines that run them
     completed: tuple[TaskRun, ...] = ()  # exited 0 without being stopped, at any time in the drill
-    crashed: tuple[TaskRun, ...] = ()  # created since the action began, and failed without their engine stopping
+    crashed: tuple[TaskRun, ...] = ()  # started since the action began; failed or were unhealthy with the engine up
     longest_run: float = 0.0  # the greatest age of a running task so far, in seconds
     error: Text = ""  # the newest task error
     rerun: tuple[TaskRun, ...] = ()  # the completed tasks that started after the action had ended
@@ -88,7 +88,7 @@ class UnmanagedContainer:
     service: str
     task: str
     seconds: float  # how long it has been seen without a task
-    grace: float  # its service's stop grace period
+    grace: float  # its service's stop grace period, but at least 10 s
 
 
 @dataclass(frozen=True)

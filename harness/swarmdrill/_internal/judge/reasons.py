@@ -395,7 +395,7 @@ class Cause(StrEnum):
     )
 
 
-# Warnings that a kind of procedure cannot avoid: a cold backup must stop the managers. Reports show them as its cost.
+# Warnings that follow from the kind of procedure, such as stopping all managers. Reports show them as its cost.
 INHERENT_CAUSES = frozenset({Cause.QUORUM_LOST})
 # Mistakes in the procedure, from which other findings follow. Each can also lead to the ones after it.
 _ROOT_CAUSES = (

@@ -161,5 +161,5 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
     is_between_crashes = bool(service.crashed) and not swarm_gave_up  # counts as degraded, even if no task runs now
     is_down = not service.running and not stable and not is_between_crashes  # `stable` includes periodic reruns
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
-    final_after = SETTLE_SECONDS if swarm_gave_up else None  # the wait for recovery ends after this many seconds
+    final_after = SETTLE_SECONDS if swarm_gave_up else None  # no more tasks will start, so waiting cannot help
     return Reason(cause, join_messages(parts), evidence=tuple(parts), subject=name, final_after=final_after)

@@ -40,7 +40,7 @@ class RestorePlan:
     members: tuple[BackedUpManager, ...]  # the managers to restore
     forces_cluster: bool  # whether --force-new-cluster is used, because too few managers are backed up for a quorum
     missing_addresses: tuple[str, ...]  # the addresses of the managers without a backup
-    engine: str  # the newest Docker version among the backed-up managers; empty if unknown
+    engine: str  # the newest Docker version among `members`; empty if unknown
     locked: bool  # whether any backup is from a swarm with autolock, and so needs an unlock key
     backup_set: BackupSet | None  # the joint assessment of all backups, restored or not
 

@@ -18,7 +18,7 @@ def all_requirements_met(required: Sequence[Requirement], statuses: Mapping[str,
 def requirements_table(
     required: Sequence[Requirement], statuses: Mapping[str, ToolStatus], install_command: str
 ) -> str:
-    """Return a table of the requirements (✓ met, ✗ missing, - optional). `install_command` installs them."""
+    """Return a table of the requirements (✓ met, ✗ missing, - missing but optional). `install_command` adds them."""
     rows: list[tuple[str, ...]] = [("", message("what"), message("on this machine"), message("purpose"))]
     for each in required:
         status = statuses[each.name]

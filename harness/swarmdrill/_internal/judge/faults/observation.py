@@ -33,7 +33,7 @@ class BackupObservation:
     """One run of the backup, and the swarm after it."""
 
     steps: StepResults
-    new_files: int | None = None  # the non-empty files added to or rewritten in the destination; None without one
+    new_files: int | None = None  # the non-empty files added to or rewritten in the destination; None if unknown
     is_unchanged: bool = False  # the destination has the same files, contents, owners and times as the last good backup
     swarm: Checkpoint | None = None  # None if the swarm was not observed
 
@@ -44,7 +44,7 @@ class RestoreObservation:
 
     steps: StepResults
     swarm: Checkpoint  # the nodes, services and probes
-    # The swarm's objects and data, compared with each generation that the restore may legitimately yield.
+    # The swarm's objects and data, compared with the generations until one is accepted. Empty if `swarm` has problems.
     contents: Mapping[Generation, Checkpoint] = field(default_factory=dict)
     stopped: tuple[Text, ...] = ()  # the engines and services that it was seen to stop; only a live swarm is watched
     doubts: tuple[Text, ...] = ()  # the lab failures that could explain a bad result
@@ -86,7 +86,7 @@ class FaultRecording(Recording):
     final_restore: RestoreObservation | None = None  # of the last good backup, which was made after the faults
     first_restore: RestoreObservation | None = None  # of the backup before any fault; only if the final restore failed
     doubts: tuple[Text, ...] = ()  # why the drill ended early
-    is_strict: bool = False  # a pass requires evidence for all listed data
+    is_strict: bool = False  # a pass requires evidence for all listed data that the disaster destroyed
 
 
 def read_fault_recordings(content: bytes) -> list[FaultRecording]:

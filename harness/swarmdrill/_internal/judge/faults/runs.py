@@ -2,7 +2,7 @@
 
 A generation is the data at one point in time: at the backup under test ("attempt"), at the good backup before it
 ("last-good"), or just before the disaster ("live"). Each constant lists the generations that a restore may bring back.
-A restore's `contents` holds a comparison of the restored swarm with each generation.
+A restore's `contents` holds comparisons of the restored swarm with these generations.
 """
 
 from collections.abc import Collection, Mapping
