@@ -57,7 +57,8 @@ class Regression(Reason):
     """A failure found in an upgrade rehearsal: a `Reason` with only its text and whether it timed out (`waited`)."""
 
     def __init__(self, text: Message, waited: bool = False) -> None:
-        # The cause only encodes `waited`: `is_timeout` is true for the first one and false for the second.
+        # A `Reason` has no `waited` field, so store it as a cause from which `is_timeout` can read it back:
+        # SWARM_UNUSABLE counts as a timeout, and OBJECTS_CHANGED does not. The cause means nothing else here.
         super().__init__(Cause.SWARM_UNUSABLE if waited else Cause.OBJECTS_CHANGED, text)
 
     @property
@@ -70,7 +71,10 @@ class Regression(Reason):
 
 
 def _field_group(group_class: type, **old_names: str) -> Any:
-    """Return a property that bundles old fields into a `group_class`. Each keyword is `new_name="old_name"`."""
+    """Return a property that bundles old fields into a `group_class`. Each keyword is `new_name="old_name"`.
+
+    Reading it builds a new `group_class` from the old fields. Assigning to it copies the values into the old fields.
+    """
 
     def read(run: object) -> object:
         return group_class(**{new_name: getattr(run, old_name) for new_name, old_name in old_names.items()})
@@ -84,37 +88,44 @@ def _field_group(group_class: type, **old_names: str) -> Any:
 
 @dataclass
 class _ReleasedFields:
-    """The results of an upgrade rehearsal, under the field names of earlier releases."""
+    """The results of an upgrade rehearsal, under the field names of earlier releases.
 
-    request: UpgradeRequest
-    roster: SwarmSize  # the size of the swarm
-    refused: Message = NO_MESSAGE  # the error that stopped the rehearsal before the upgrade
-    broke: Message = NO_MESSAGE  # the lab failure that ended the rehearsal
+    A comment that starts with a name gives the field's current name in `UpgradeResults`, where that differs.
+    """
+
+    request: UpgradeRequest  # plan.request
+    roster: SwarmSize  # plan.swarm_size
+    refused: Message = NO_MESSAGE  # ending.refusal: the error that stopped the rehearsal before the upgrade
+    broke: Message = NO_MESSAGE  # ending.lab_failure: the lab failure that ended the rehearsal
     checks: Sequence[preflight.Check] = ()  # the preflight checks
     steps: list[UpgradeStep] = field(default_factory=list)
-    requests: Requests = field(default_factory=Requests)
-    silent: Sequence[str] = ()  # the targets whose monitoring stopped early
-    compared: bool = False  # whether the final comparison with the baseline was completed
+    requests: Requests = field(default_factory=Requests)  # load.requests
+    silent: Sequence[str] = ()  # load.unmonitored_targets: the targets whose monitoring stopped early
+    compared: bool = False  # comparison.is_complete: whether the final comparison with the baseline was completed
     changes: list[Reason] = field(default_factory=list)  # the differences from the baseline
-    crowded: Sequence[str] = ()  # the services that run on fewer nodes than before
-    way_back: list[RollbackResult] = field(default_factory=list)  # the results of the rollbacks
+    crowded: Sequence[str] = ()  # comparison.unbalanced_services: the services that run on fewer nodes than before
+    way_back: list[RollbackResult] = field(default_factory=list)  # rollbacks
     interruptions: list[Interruption] = field(default_factory=list)
-    untried: list[Message] = field(default_factory=list)  # notes on what the rehearsal does not cover
-    cut_short: Message = NO_MESSAGE  # why --depth=full ended early
-    docker: list[Message] = field(default_factory=list)  # Docker's own failures, and the workarounds used
-    limit: float = 0.0  # the longest management outage that an election may cause, in seconds
-    pace: float = 1.0  # the lab's slowdown factor
-    is_over: bool = False  # whether the rehearsal ran to its end
+    untried: list[Message] = field(default_factory=list)  # notes.not_covered: what the rehearsal does not cover
+    cut_short: Message = NO_MESSAGE  # ending.early_end_reason: why --depth=full ended early
+    docker: list[Message] = field(default_factory=list)  # notes.docker_failures: Docker's failures and workarounds
+    limit: float = 0.0  # speed.election_seconds: the longest management outage that an election may cause, in seconds
+    pace: float = 1.0  # speed.pace: the lab's slowdown factor
+    is_over: bool = False  # ending.is_complete: whether the rehearsal ran to its end
     _volumes: Sequence[str] = ()  # unused; it keeps the later fields in their released positions
     _had: list[Mapping[str, str]] = field(default_factory=list)  # unused, like `_volumes`
-    checkpoints: list[Checkpoint] = field(default_factory=list)
-    upgraded: Checkpoint | None = None  # the checkpoint of the final comparison
-    copy: SwarmCopy | None = field(default=None, repr=False)  # the user's swarm to restore into the lab, if any
-    missing_images: list[MissingImage] = field(default_factory=list)
+    checkpoints: list[Checkpoint] = field(default_factory=list)  # notes.checkpoints
+    upgraded: Checkpoint | None = None  # comparison.checkpoint: the checkpoint of the final comparison
+    copy: SwarmCopy | None = field(default=None, repr=False)  # plan.swarm_copy: the user's swarm to restore, if any
+    missing_images: list[MissingImage] = field(default_factory=list)  # notes.missing_images
 
 
 class UpgradeRun(_ReleasedFields, UpgradeResults):
-    """An `UpgradeResults` whose current attributes are views of the old fields."""
+    """An `UpgradeResults` whose current attributes are views of the old fields.
+
+    The constructor and all stored values are those of `_ReleasedFields`. The rehearsal uses the current names, and the
+    properties below redirect them. `checks`, `steps`, `changes` and `interruptions` have the same name in both.
+    """
 
     # Each keyword below is `current_name="old field"`: for example, `run.plan.swarm_size` reads `run.roster`.
     plan = _field_group(UpgradePlan, request="request", swarm_size="roster", swarm_copy="copy")
@@ -133,6 +144,7 @@ class UpgradeRun(_ReleasedFields, UpgradeResults):
         missing_images="missing_images",
         checkpoints="checkpoints",
     )
+    # `rollbacks` is one renamed list, not a group of fields. It needs no setter: the rehearsal fills the list in place.
     rollbacks = cast("Any", property(lambda run: run.way_back))
 
     def __setattr__(self, name: str, value: Any) -> None:
@@ -148,7 +160,12 @@ class UpgradeRun(_ReleasedFields, UpgradeResults):
 
 
 class EngineInstaller(DockerInstaller):
-    """A `DockerInstaller` that takes a `Course`. It installs, configures and restarts Docker on the nodes."""
+    """A `DockerInstaller` that takes a `Course`. It installs, configures and restarts Docker on the nodes.
+
+    The base class is a dataclass whose methods read the field `context`. Here that is a read-only property, which
+    returns the course's current context. The base `__init__` would fail to assign it, so this one sets the other fields
+    itself. `image_tracker` keeps its default, None.
+    """
 
     course: Course
     context = cast("Any", property(lambda installer: installer.course.context))
@@ -176,23 +193,32 @@ class EngineInstaller(DockerInstaller):
 
 
 class LabGuard(OverloadGuard):
-    """An `OverloadGuard` that takes a `Course`. It checks that a slow or broken lab did not cause a failure."""
+    """An `OverloadGuard` that takes a `Course`. It checks that a slow or broken lab did not cause a failure.
+
+    The base class's methods read `deployment`, `slowdown` and `lag_seconds`. Here `deployment` is a read-only property,
+    which returns the course's current deployment. The base `__init__` would fail to assign it, so it is not called.
+    """
 
     course: Course
     deployment = cast("Any", property(lambda guard: guard.course.deployment))
     words = OverloadGuard.confirm_failures  # an older name
 
     def __init__(self, course: Course, pace: float, late: float) -> None:
-        vars(self).update(course=course, slowdown=pace, lag_seconds=late)  # the base class is a frozen dataclass
+        # The base class is a frozen dataclass, which rejects ordinary assignments to its fields.
+        vars(self).update(course=course, slowdown=pace, lag_seconds=late)
 
 
 class _StartAfterProcedure(AutoStartingProcedure):
-    """An `AutoStartingProcedure` that reads the baseline lazily, because it is recorded only after `restore_swarm`."""
+    """An `AutoStartingProcedure` that reads the baseline lazily, because it is recorded only after `restore_swarm`.
+
+    The base class's methods read `steps`, `installer` and `baseline`. Here `baseline` is a read-only property. The base
+    `__init__` would fail to assign it, so it is not called.
+    """
 
     baseline = cast("Any", property(lambda procedure: procedure.installer.course.baseline))
 
     def __init__(self, steps: UserProcedure, installer: EngineInstaller) -> None:
-        vars(self).update(steps=steps, installer=installer)
+        vars(self).update(steps=steps, installer=installer)  # the base class is a frozen dataclass
 
 
 def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:

@@ -15,10 +15,14 @@ from product.running import Product
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
 EXAMPLES = ROOT / "examples" / "procedures"
 HOOK = "/etc/apt/apt.conf.d/planted"
-# By upgrade method, a command that makes the node lose its daemon.json, and so the containerd store, in the upgrade.
+# By upgrade method, a command that makes the node lose its daemon.json settings, and so the containerd store, in the
+# upgrade. Docker then uses overlay2, and no longer sees the images in the containerd store.
 DISABLE_CONTAINERD_STORE = {
+    # An apt hook deletes daemon.json, and itself, once the new packages are installed.
     "in-place": f"""echo 'DPkg::Post-Invoke {{"rm -f {HOOK} /etc/docker/daemon.json";}};' > {HOOK}""",
-    # Without apt the node is replaced, and its boot loads nginx before anything can list the images.
+    # Without apt-get, swarmdrill cannot install packages, so it replaces the node. The new node boots with the copy of
+    # daemon.json that the lab keeps in /var/lib/swarmdrill-engine, which this command empties. The boot also loads the
+    # lab's built-in image, nginx, before anything can list the images. Its loss must be reported all the same.
     "replaced": "rm /usr/bin/apt-get; echo '{}' > /var/lib/swarmdrill-engine/daemon.json",
 }
 
@@ -39,6 +43,11 @@ def write_image(file: Path, name: str) -> None:
 
 @pytest.mark.parametrize("method", DISABLE_CONTAINERD_STORE)
 def test_lost_images_are_reported_and_supplied_again(product: Product, method: str) -> None:
+    """The report names the lost images in an assumption, and swarmdrill loads them again so that the run can go on.
+
+    Every rehearsal ends by testing a rollback, which runs the drill's `restore` steps. The step added here fails unless
+    shop:1 is back on the node. A failed rollback means NO-GO, so exit status 0 shows that the image was supplied again.
+    """
     directory = product.tmp_path
     drill = yaml.safe_load((EXAMPLES / "document/drill.yaml").read_bytes())
     write_image(directory / "shop.tar", "shop:1")

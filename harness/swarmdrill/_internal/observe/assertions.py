@@ -1,8 +1,8 @@
 """Record a scenario's verdicts on claims about Docker, and fail the scenario if a verdict is not the expected one.
 
-A claim is a statement with an id such as D1. A verdict says that it held, was refuted, or is unknown. The registry
-(`reports/results/claims.toml`) lists the expected verdict on each claim. The parameter `expected` is something else:
-a description of what the scenario should observe if the claim holds.
+A claim is a statement with an id such as D1. A verdict's outcome is held, refuted or unknown. A verdict is "unexpected"
+if its outcome differs from the one in the registry (`reports/results/claims.toml`). The parameter `expected` is never
+an outcome: it is text that describes what the scenario should observe if the claim holds.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -40,7 +40,7 @@ class Judgement:
         engine_version: selects the expected outcomes. If empty, those that are common to all versions apply.
         find_lab_problems, find_engine_crashes: describe what they find, or return NO_MESSAGE.
         wait_for_leader: returns the leader's name, or NO_MESSAGE if none is elected in time.
-        declared_claims: the only claims that the scenario may judge. None allows all.
+        declared_claims: the only claims that the scenario may judge. None (a plain test, or no test) allows all.
         claims_to_check: if there are any, the scenario must give at least one verdict.
         unexpected_verdicts: those that differ from the registry. They fail the scenario even if it catches the error.
     """
@@ -81,9 +81,9 @@ def use_judgement(judgement: Judgement) -> Iterator[None]:
     try:
         with treat_crash_as_failure():
             yield
-    except (ClaimRefuted, ClaimUnexpectedlyHeld):  # the lab's health has already been checked
+    except (ClaimRefuted, ClaimUnexpectedlyHeld):  # a verdict, for which the lab's health has already been checked
         raise
-    except Exception as problem:
+    except Exception as problem:  # tied to no claim, so record no verdict; only decide which error to raise
         if errors.is_unmet_expectation(problem):
             require_conclusive_result(message_from_error(problem), problem)  # raises LabBroken instead, if it applies
         elif isinstance(problem, AssertionError):
@@ -134,7 +134,7 @@ def expect(claims: tuple[str, ...], expected: Message, *, holds: bool | None, ob
 
 
 def _give_verdict(claims: tuple[str, ...], expected: Message, observed: Message, outcome: Outcome) -> None:
-    """Check the lab's health and record a verdict. Raise if the registry expects another outcome."""
+    """Check the lab's health, record `outcome`, and compare it with the registry's. `expected` is only quoted."""
     _raise_if_inconclusive(claims, expected, observed)
     _record_verdict(claims, expected, observed, outcome)
     if outcome is Outcome.UNKNOWN:  # an inconclusive trial contradicts nothing
@@ -142,10 +142,10 @@ def _give_verdict(claims: tuple[str, ...], expected: Message, observed: Message,
     evidence = message("Expected: {expected}. Observed: {observed}", expected=expected, observed=observed)
     if not claims and outcome is Outcome.REFUTED:  # an assumption of the scenario is wrong
         raise _record_unexpected_verdict(ClaimRefuted(evidence))
-    unexpected_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
-    if not unexpected_claims:  # the registry expects this outcome, or allows both (VARIED)
+    mismatched_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
+    if not mismatched_claims:  # for each claim, the registry lists this outcome or allows both (VARIED)
         return
-    text = message("{claims:,} {outcome}. {evidence}", claims=unexpected_claims, outcome=outcome, evidence=evidence)
+    text = message("{claims:,} {outcome}. {evidence}", claims=mismatched_claims, outcome=outcome, evidence=evidence)
     if outcome is Outcome.REFUTED:
         raise _record_unexpected_verdict(ClaimRefuted(text))
     error = _record_unexpected_verdict(ClaimUnexpectedlyHeld(text))
@@ -246,9 +246,9 @@ def expecting(claims: tuple[str, ...], expected: Message) -> Iterator[list[Messa
     try:
         with treat_crash_as_failure():
             yield evidence
-    except (ClaimRefuted, ClaimUnexpectedlyHeld):
+    except (ClaimRefuted, ClaimUnexpectedlyHeld):  # a verdict given inside the block, which is already recorded
         raise
-    except Exception as problem:
+    except Exception as problem:  # every other error gives a verdict on `claims`: unknown or refuted
         if not errors.is_unmet_expectation(problem):
             _record_verdict(claims, expected, messages.summarize_error(problem), Outcome.UNKNOWN)
             raise
@@ -267,9 +267,9 @@ def refute_on_failure(claims: tuple[str, ...], expected: Message) -> Iterator[No
     try:
         with treat_crash_as_failure():
             yield
-    except (ClaimRefuted, ClaimUnexpectedlyHeld):
+    except (ClaimRefuted, ClaimUnexpectedlyHeld):  # a verdict given inside the block, which is already recorded
         raise
-    except Exception as problem:
+    except Exception as problem:  # unlike in `expecting`, an error of the lab or the harness records no verdict
         declared = declared_claims(claims)
         if not errors.is_unmet_expectation(problem) or not declared:
             raise
@@ -277,7 +277,10 @@ def refute_on_failure(claims: tuple[str, ...], expected: Message) -> Iterator[No
 
 
 def declared_claims(claims: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the claims that the current scenario declares, or none outside a scenario."""
+    """Return those of `claims` that the current scenario declares. Shared code refutes only these.
+
+    A plain test, or code outside a test, declares none. It may still judge any claim by naming it in `expect`.
+    """
     declared = _judgement.get(Judgement()).declared_claims or ()
     return tuple(each for each in claims if each in declared)
 

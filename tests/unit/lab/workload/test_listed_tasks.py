@@ -26,7 +26,11 @@ def machine_with_answers(name: str, answers: dict[str, Answer]) -> Machine:
 
 
 def manager_with_tasks(*tasks: str) -> Machine:
-    """Return a manager that lists these tasks, each written `id state desired-state node`."""
+    """Return a manager that lists these tasks, each written `id state desired-state node`.
+
+    `list_service_tasks` gets ids from `service ps`, and builds its result only from their `inspect`. The fake's
+    `inspect` prints `tasks` whatever the ids are, so "t1" only has to make the list of ids non-empty.
+    """
     return machine_with_answers("manager1", {"service ps": "t1", "inspect": "\n".join(tasks)})
 
 
@@ -38,7 +42,10 @@ def reply(command: str, *, exit_status: int, stdout: str) -> Reply:
 class TestTasks:
     @pytest.mark.parametrize("stderr", ["Error: No such task: t2", "Error response from daemon: task t2 not found"])
     def test_task_removed_during_the_call_is_left_out(self, stderr: str) -> None:
-        """These are the errors of 20.10.24 and 26.1.5. The client still prints the other tasks, and exits with 1."""
+        """These are the errors of 20.10.24 and 26.1.5. The client exits with 1, which must not raise.
+
+        A real client still prints the other task, t1. The fake prints nothing when it fails, so the result is empty.
+        """
         manager = machine_with_answers("manager1", {"service ps": "t1\nt2", "inspect": (1, stderr)})
         assert tasks.list_service_tasks(manager, "web") == ()
 
@@ -67,6 +74,8 @@ class TestTasksStayOffANode:
     def test_reports_the_desired_tasks_and_the_number_of_checks(self) -> None:
         via_manager = manager_with_tasks("t1 running running node1", "t2 shutdown shutdown node2")
         summary = tasks.verify_no_task_on_node(cluster(), via_manager, "web", "node2")
+        # Only t1 is desired. The fake cluster's clock shrinks the 30 s watch to 30 ms, less than the 0.5 s between
+        # checks, so there is one check at the start and one at the end.
         assert summary.startswith("none of 1 desired tasks is on the node; checked 2 times")
 
     @pytest.mark.parametrize("task", ["t2 running running node2", "t2 assigned running node2", "t2 new ready node2"])
@@ -89,6 +98,7 @@ class TestWaitUntilTasksStop:
         no_tasks = ""
         answers: list[str | tuple[int, str]] = [no_leader, no_tasks]
         via_manager = machine_with_answers("manager1", {"service ps": lambda _: answers.pop(0)})
+        # `Clock(1)` leaves the 30 s timeout unscaled. The fake cluster's default, 30 ms, could expire before the retry.
         assert tasks.wait_not_running(cluster(clock=Clock(1)), via_manager, "web", {"t1"}) == "no task"
 
     def test_passes_for_orphaned_or_unlisted_tasks(self) -> None:

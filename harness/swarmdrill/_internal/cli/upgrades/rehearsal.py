@@ -41,6 +41,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
     A matrix (several pairs of versions) and --trials (repeated rehearsals) are passed on to `matrix` and `trials`.
     --plan stops after printing the plan. `arguments.before` is --from, and `arguments.after` is --to.
+    Three options are filled in on `arguments` itself, because later steps read them from there.
     """
     # Remove the previous decision first, so that a rejected request cannot leave it behind.
     previous_digest = ""
@@ -54,18 +55,20 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     # With --from-backup, the lab upgrades a restored copy of the user's swarm instead of newly deployed stacks.
     swarm_copy = from_backup.plan_swarm_copy(arguments, settings)
     if swarm_copy:
-        arguments.before = from_backup.starting_engine(swarm_copy, arguments, settings)
+        arguments.before = from_backup.starting_engine(swarm_copy, arguments, settings)  # fill in --from
     elif is_matrix:
         return matrix.run(arguments, settings)
 
     versions = options.resolve_engines(arguments, settings)
     start_version, target_versions = versions[0], versions[1:]  # the targets are --via and --to
     drill = options.load_upgrade_drill(arguments, settings)  # `drill.drill` is the parsed drill.yaml
-    arguments.publish_as_host |= drill.drill.lab.publish_as_host  # the drill file can also turn the option on
-    drill_settings = derive_settings(drill, arguments, engine=start_version)  # the options and the drill's `lab:`
+    arguments.publish_as_host |= drill.drill.lab.publish_as_host  # fill in --publish-as-host from the drill file
+    # `settings` lacks the drill file's `lab:` section. `lab_settings` includes it, and is used from here on.
+    drill_settings = derive_settings(drill, arguments, engine=start_version)  # `engine` overrides the drill file's
+    # Use a new lab, once. `derive_settings` resolves the engine's name again, so put back the exact `start_version`.
     lab_settings = dataclasses.replace(drill_settings, engine=start_version, reuse=False, keep="never", repeat=1)
     lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
-    arguments.daemon_json = lab_settings.daemon_json  # the drill file or the environment may name it
+    arguments.daemon_json = lab_settings.daemon_json  # fill in --daemon-json from the drill file or environment
     swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(target_versions))
     request = options.build_request(arguments, versions, swarm_size)
     results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))  # filled in from here on
@@ -112,7 +115,8 @@ def _rehearse(
 ) -> ExitStatus:
     """Run the lab, then write and print the signed decision. `previous_digest` identifies the replaced report.
 
-    Raises UsageProblem if the upgrade could not start and no failed check explains that.
+    There are two cases without a report. If the upgrade could not start and no preflight check failed, raise
+    UsageProblem. If pytest was interrupted or rejected the request, and no start error is known, return its status.
     """
     inputs = check_inputs(upgrade.drill, upgrade.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
     started = time.monotonic()
@@ -122,18 +126,21 @@ def _rehearse(
     results = job.results[0] if job.results else upgrade.results
     ending = results.ending  # whether the rehearsal ran to its end, and if not, why
     failed_checks = [check for check in results.checks if check.result is CheckResult.ERROR]
-    start_error = ending.refusal  # why the upgrade could not start; empty if it started
+    # Find out why the upgrade could not start, if so. The rehearsal's own error comes first. If pytest rejected the
+    # request without one, a failed check of daemon.json serves as the explanation.
+    start_error = ending.refusal
     config_errors = [check.finding for check in failed_checks if check.id == "daemon-json"]
-    if pytest_status is ExitStatus.BAD_REQUEST and not start_error and config_errors:  # daemon.json explains it
+    if pytest_status is ExitStatus.BAD_REQUEST and not start_error and config_errors:
         start_error = message("before the upgrade: {why}", why=config_errors[0])
-    # With a failed preflight check, the decision is NO-GO even if the upgrade could not start, so it is reported.
-    if start_error and not failed_checks:
+    if start_error and not failed_checks:  # a failed check means NO-GO, which is reported even without an upgrade
         raise UsageProblem(start_error)
     if pytest_status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not start_error:
         return pytest_status  # there is no decision to report
+
     inputs.require_unchanged()  # the report signs the input files' digests from before the run
     digests = {each.name: each.sha256 for each in inputs.signed_digests}
-    # The pytest session's exit status matches the decision, unless something other than the upgrade failed.
+    # Find out whether the run is in doubt. This first `decide` is only a cross-check: pytest's exit status matches the
+    # decision on the results alone, unless something other than the upgrade failed. The second one is reported.
     ended_normally = ending.is_complete and pytest_status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
     unknown_cause = start_error or NO_MESSAGE  # if set, it turns a GO into "unknown"
     if ending.lab_failure:  # takes precedence over `start_error`

@@ -70,12 +70,16 @@ def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Mac
 def _binds_by_entry(
     drill: LoadedDrill, stacks: Mapping[str, ComposeFile], excluded_paths: Sequence[str]
 ) -> dict[str, Bind]:
-    """Return a `Bind` per `external.binds` entry. Its `content` (the local paths to copy) omits `excluded_paths`."""
+    """Return a `Bind` per `external.binds` entry, with `excluded_paths` removed from its `content`.
+
+    `content` lists the local paths to copy: the bind's own path first and then, for a directory, everything below it.
+    It is empty if there is nothing to copy, as for a path outside the project.
+    """
     binds = {}
     for entry in interpolated_externals(drill.drill, stacks).binds:
         bind = read_bind(entry, drill.directory)
         excluded = {path for path in bind.content if any(path.is_relative_to(each) for each in excluded_paths)}
-        if bind.is_directory:  # `content` lists the directory itself, which is kept even if all its files are excluded
+        if bind.is_directory:  # the directory itself is always copied, even if everything in it is excluded
             excluded.discard(bind.path)
         content = tuple(path for path in bind.content if path not in excluded)
         is_excluded_file = bool(bind.content) and not content  # a file bind whose only file is excluded
@@ -89,7 +93,7 @@ def supplied_binds(
 ) -> dict[str, bool]:
     """Return each `external.binds` entry that `create_binds` creates, and whether it also gets files."""
     binds = _binds_by_entry(drill, stacks, excluded_paths)
-    # A directory's `content` includes the directory itself, which does not count as a file.
+    # The first path in a directory's `content` is the directory itself, so it gets files only if there are more.
     return {entry: len(bind.content) > (1 if bind.is_directory else 0) for entry, bind in binds.items()}
 
 
@@ -132,13 +136,19 @@ def load_images_and_volumes(
     stacks: Mapping[str, ComposeFile],
     cluster: Cluster,
     nodes: Sequence[Machine],
-    publisher: Machine | None = None,  # the only node to load the images that it will push to the lab's registry
+    publisher: Machine | None = None,
 ) -> None:
-    """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one."""
+    """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one.
+
+    Images that nodes pull from the lab's registry are loaded only on `publisher`, from which the caller then pushes
+    them. Without a `publisher`, they are skipped: an earlier call has supplied them.
+    """
     images_on_host = {image for stack in stacks.values() for image in stack.adaptation.host_images}
     archive_by_image = {image: _export_image(image, cluster.lab, drill.drill) for image in sorted(images_on_host)}
-    image_by_archive = {file: image for image, file in archive_by_image.items() if file}  # no file: nodes pull it
-    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # user's archives: name unknown
+    # The archive is None if the host could not export the image. Skip it: the nodes pull that image themselves.
+    image_by_archive = {file: image for image, file in archive_by_image.items() if file}
+    # Add the user's own archives. Their image names are unknown (""), so `load` simply loads them on every node.
+    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}
     why = message("load the stack's images")
     # A stand-in is a service that runs the lab's built-in image in place of its own.
     has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())
