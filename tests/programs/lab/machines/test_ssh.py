@@ -129,6 +129,16 @@ def lose_connection(server: Server, machine: SshConnection) -> None:
     ssh._run_coroutine(machine._connection.wait_closed())
 
 
+def wait_for_marked_processes_to_exit(marker: str) -> None:
+    """timeout(1) signals a whole process group but waits only for its own child, so the others may exit just after."""
+
+    def poll_processes_exited() -> Answer[None]:
+        survivors = marked_processes(marker)
+        return NotYet(quoted(f"still there: {survivors}")) if survivors else Done(None)
+
+    wait_until(message("all marked processes have exited"), poll_processes_exited, timeout=5)
+
+
 def test_run_passes_input_and_returns_output_and_status(machine: SshConnection) -> None:
     result = machine.run('read -r line; echo "got $line"; echo no >&2; exit 3', timeout=10, stdin="it's\n")
     assert (result.exit_status, result.stdout, result.stderr) == (3, "got it's\n", "no\n")
@@ -144,7 +154,7 @@ def test_timeout_terminates_the_command_and_its_children(machine: SshConnection,
     marker = f"OUT_OF_TIME={uuid.uuid4()}"
     with pytest.raises(CommandTimeout, match="timed out after 0 s"):
         machine.run(f"export {marker}; {command}", timeout=0.3)
-    assert marked_processes(marker) == []
+    wait_for_marked_processes_to_exit(marker)
 
 
 def test_command_that_ignores_sigterm_is_killed(machine: SshConnection, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -152,13 +162,7 @@ def test_command_that_ignores_sigterm_is_killed(machine: SshConnection, monkeypa
     marker = f"OUT_OF_TIME={uuid.uuid4()}"
     with pytest.raises(CommandTimeout):
         machine.run(f"export {marker}; trap '' TERM; while true; do sleep 1; done", timeout=0.3)
-
-    def poll_processes_exited() -> Answer[None]:
-        survivors = marked_processes(marker)
-        return NotYet(quoted(f"still there: {survivors}")) if survivors else Done(None)
-
-    # The kernel kills a group's processes one by one, and timeout(1) may die before the others.
-    wait_until(message("all marked processes have exited"), poll_processes_exited, timeout=5)
+    wait_for_marked_processes_to_exit(marker)
 
 
 def test_next_command_reconnects_after_a_lost_connection(server: Server, machine: SshConnection) -> None:
