@@ -270,6 +270,21 @@ def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, clock,
     assert 0 <= task_age - healthy.baseline.stable_seconds <= 0.51  # simulated seconds
 
 
+def test_slow_tests_are_not_run_just_before_the_tasks_are_stable(healthy, clock):
+    """A full observation would be due after 12 s, when the tasks have run for 7 of their 10 s."""
+    started_at = clock.now + 5
+
+    def observe_basics():
+        age = clock.now - started_at
+        tasks = (replace(each, seconds=age) for each in healthy.observation.services["app_web"].running)
+        return with_web_service(healthy.observation, running=tuple(tasks) if age >= 0 else ())
+
+    observer = fake_observer(observe_basics)
+    observer.add_details = Mock(side_effect=observer.add_details)
+    assert wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess().problems == []
+    assert observer.add_details.call_count == 1
+
+
 @pytest.mark.parametrize(
     ("task_count", "is_reported", "waits"),
     [

@@ -20,6 +20,7 @@ RECOVERY_SECONDS = 210  # an election and node registration take about 30 s, whi
 _LONGEST_GRACE_SECONDS = 900
 _NORMAL_FULL_INTERVAL = 3  # seconds between full observations
 _STARTUP_FULL_INTERVAL = 15  # the same, while the swarm is still starting up
+_ALMOST_STABLE_SECONDS = 5  # a full observation is postponed if the tasks have to stay up for no longer than this
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4  # seconds between basic observations
 STABILITY_POLL_SECONDS = 2  # the pause while every task runs, and only has to stay up
 _NEVER = float("-inf")  # the time of something that has not happened yet
@@ -94,6 +95,7 @@ class _RecoveryPoller:
     failing_since: dict[str, float] = field(default_factory=dict)
     pending_reason: Message = NO_MESSAGE  # why the wait continues
     had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
+    is_almost_stable: bool = False  # whether the basic failures will end within seconds, unless a task exits
 
     def poll(self) -> Answer[Observation]:
         """Return `Done` once the verdict cannot change.
@@ -129,6 +131,7 @@ class _RecoveryPoller:
         self.on_observation(observation)
         failures = assess(self.baseline, observation, self.checks).failures
         until_stable = self._remaining_stability_seconds(observation) if failures else 0
+        self.is_almost_stable = 0 < until_stable <= _ALMOST_STABLE_SECONDS
         if until_stable:  # the tasks only have to stay up, so poll slowly, but no later than when they become stable
             slow_pause = max(self.pause_seconds, STABILITY_POLL_SECONDS)
             self.pause_seconds = min(slow_pause, observation_seconds + until_stable)
@@ -145,6 +148,8 @@ class _RecoveryPoller:
         if is_swarm_starting and self.last_full_observation_at == _NEVER:
             # Backdate by the normal interval: the first is then due when the startup ends or its interval has passed.
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_FULL_INTERVAL)
+        if is_swarm_starting and self.is_almost_stable:
+            return False  # it would have to be repeated as soon as the tasks are stable
         total_wait_seconds = self.last_basic_observation_at - self.started_at
         base_interval = scaled(_STARTUP_FULL_INTERVAL if is_swarm_starting else _NORMAL_FULL_INTERVAL)
         interval = max(base_interval, total_wait_seconds / 30)  # it grows in a long wait

@@ -153,13 +153,13 @@ def inspect_copy(backup: MachineBackup) -> BackupContents:
         with suppress(UsageProblem):  # raised if no state directory is readable; `unread` skips bad archives
             states += [inspect(each, datetime.now(UTC)) for each in read_backup(backup.archive, unread=[])]
         for path, archive in _extract_archives(backup.archive, new_paths, Path(scratch)):  # the user's archives
-            if damage := archives.find_archive_damage(archive):
-                truncated.append(message("{path}: {problem}", path=f"/{path}", problem=damage))
-                continue
             try:
                 states += [inspect(each, datetime.now(UTC)) for each in read_backup(archive)]
             except UsageProblem as problem:
-                trace.observe(message("an archive without a state directory"), summarize_error(problem))
+                if damage := archives.find_archive_damage(archive):
+                    truncated.append(message("{path}: {problem}", path=f"/{path}", problem=damage))
+                else:
+                    trace.observe(message("an archive without a state directory"), summarize_error(problem))
     return BackupContents(tuple(states), tuple(truncated))
 
 
