@@ -22,6 +22,7 @@ class FakeEngine:
 
     def __init__(self, name: str) -> None:
         self.name = name
+        self.is_follower = False  # according to its metrics
         self.client_calls: list[tuple[str, ...]] = []
         self.shell_commands: list[str] = []
         self._answers: dict[str, Answer] = {}
@@ -62,6 +63,9 @@ class FakeEngine:
             for line in reply.stdout.splitlines()
         )
         return replace(reply, stdout="".join(f"{json.dumps(dict.fromkeys(what.columns, '') | row)}\n" for row in rows))
+
+    def may_lead(self, *, timeout: float = 0) -> bool:
+        return not self.is_follower
 
     def typed(self, line: str, *, why: str = "", timeout: float = 0, stdin: str = "") -> Reply:
         self.shell_commands.append(line)

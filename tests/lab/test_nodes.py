@@ -68,6 +68,7 @@ def test_node_has_the_tools_and_only_its_labs_key(machine: Machine) -> None:
     check_harness_does_not_start_the_engine(machine)
     check_external_signal_counts_as_a_restart(machine)
     check_journal_shows_the_engine_log(machine)
+    check_metrics_show_leadership(machine)
     if PROVIDER == "docker":
         check_clock_cannot_be_set(machine)
 
@@ -117,6 +118,14 @@ def check_external_signal_counts_as_a_restart(machine: Machine) -> None:
     machine.run("pkill -TERM -x dockerd; until systemctl is-active docker | grep -x inactive; do sleep 0.05; done")
     machine.run("docker version")  # starts the engine again, through its socket
     assert int(machine.run(count_restarts).stdout) == 1
+
+
+def check_metrics_show_leadership(machine: Machine) -> None:
+    """The monitor sends its requests only to an engine that may lead, so a leader must never be ruled out."""
+    assert not machine.engine.may_lead()
+    machine.run(f"docker swarm init --advertise-addr {machine.address}")
+    assert machine.engine.may_lead()
+    machine.run("docker swarm leave --force")
 
 
 def check_journal_shows_the_engine_log(machine: Machine) -> None:

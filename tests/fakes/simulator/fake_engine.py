@@ -63,6 +63,14 @@ class SimulatedEngine:
             argv = ["GET", resource]
         return self._ask([*argv, *options, "--format", "{{json .}}"], _CONNECTION_CLOSED, timeout)
 
+    def may_lead(self, *, timeout: float = CALL_SECONDS) -> bool:
+        try:
+            with self._world.at(self.name, "GET /metrics", timeout) as daemon:
+                replica = daemon.part.replica if daemon.part else None
+                return not daemon.runs or bool(replica and replica.leads)
+        except CommandTimeout:
+            return True
+
     def create_config(
         self, name: str, content: bytes, *, labels: Mapping[str, str], why: Message = NO_MESSAGE
     ) -> Reply:

@@ -6,9 +6,12 @@ is time without a leader, and a target is the user's limit for such a time. The 
 
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
+from fakes.cluster import cluster, machine
+from fakes.engine import FakeEngine
 from swarmdrill._internal.base.events import Span
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import load
@@ -57,14 +60,13 @@ def measure_recovery_costs(monitor, required_responses, phases=(), disaster_bega
 )
 def test_leader_sample_is_unobserved_if_most_managers_are_unreachable(errors, observed):
     """`errors` has each manager's error. An unreachable majority may still have a leader, so it proves no outage."""
-    remaining = iter(errors)
 
-    def raise_next_error(*_, **__):
-        raise next(remaining)
+    def failing_manager(number, error):
+        engine = FakeEngine(f"manager{number}")
+        engine.listed = Mock(side_effect=error)  # the monitor lists the nodes with `listed`
+        return machine(engine.name, engine)
 
-    failing_engine = SimpleNamespace(listed=raise_next_error)  # the monitor lists the nodes with `listed`
-    managers = [SimpleNamespace(engine=failing_engine)] * 3
-    monitor = monitor_with(cluster=SimpleNamespace(managers=managers))
+    monitor = monitor_with(cluster=cluster(*(failing_manager(*each) for each in enumerate(errors, 1))))
     _manager, error, sampled_at = monitor._find_manager()
     assert Sample(sampled_at, error).was_observed is observed
 

@@ -44,6 +44,9 @@ MAX_CONFLICT_RETRIES = 20
 # swarmdrill's own socket (nodes/common/etc/default/docker). A request to docker.sock would start a stopped engine.
 SOCKET = "/run/swarmdrill.sock"
 SOCKET_NAME = "engine.sock"
+# Every engine serves its Prometheus metrics here, for metrics plugins. The local name is no longer than SOCKET_NAME.
+_METRICS_SOCKET, _METRICS_SOCKET_NAME = "/run/docker/metrics.sock", "metric.sock"
+_NOT_LEADER_METRIC = "\nswarm_manager_leader 0\n"
 MAX_SOCKET_PATH_BYTES = 107  # see unix(7)
 # Delay Go's garbage collection: by default it starts at 4 MB and takes a fifth of a 20 ms client run (runtime, GOGC).
 CLIENT_ENVIRONMENT = {"GOGC": "1000"}
@@ -94,6 +97,20 @@ class Engine:
         """
         with trace.polling():
             return self._request(what.command, what.request_path(filters), what.format_output, why=why, timeout=timeout)
+
+    def may_lead(self, *, timeout: float = CALL_SECONDS) -> bool:
+        """Return False if the engine's metrics say that it is not the Raft leader, and True if they cannot be read.
+
+        Unlike a swarm request, this never waits for a leader. It is not recorded in the trace. Thread-safe.
+        """
+        self._connect()
+        socket = self._socket.with_name(_METRICS_SOCKET_NAME)
+        self._shell.remote.forward_socket(socket, _METRICS_SOCKET)
+        try:
+            metrics = http_client.get_text(socket, "/metrics", timeout=self._scaled_timeout(timeout))
+        except http_client.NoAnswer:
+            return True
+        return _NOT_LEADER_METRIC not in metrics
 
     def update_service(self, service: Document, spec: Document, *, why: Message = NO_MESSAGE) -> Reply:
         """Replace the spec of `service`, unless it has changed since it was listed. The spec stays out of the trace."""

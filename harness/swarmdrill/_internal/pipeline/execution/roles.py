@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
+from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.lab.swarm.api.lists import NODES
@@ -99,18 +100,29 @@ def _poll_leader(cluster: Cluster) -> Answer[Machine]:
 
 
 def current_leader(cluster: Cluster) -> str:
-    """Return the leader's name according to the first manager that answers at once; empty if there is none."""
+    """Return the leader's name; empty if none answers at once. Raises LabBroken if a manager cannot be reached.
+
+    Followers get no swarm request, because it could delay the next step (`monitoring.leader_search`).
+    """
 
     def ask_for_leader(machine: Machine) -> str:
-        why = message("find the leader")
         try:
+            if not machine.engine.may_lead(timeout=NODE_LIST_TIMEOUT_SECONDS):
+                return ""
             # `listed` uses a second socket: a request to /run/docker.sock would make systemd start a stopped engine.
-            nodes = machine.engine.listed(NODES, why=why, timeout=NODE_LIST_TIMEOUT_SECONDS).rows()
+            reply = machine.engine.listed(NODES, why=message("find the leader"), timeout=NODE_LIST_TIMEOUT_SECONDS)
+            return next((node["Hostname"] for node in reply.rows() if node["ManagerStatus"] == "Leader"), "")
         except DaemonError:
             return ""
-        return next((node["Hostname"] for node in nodes if node["ManagerStatus"] == "Leader"), "")
+        except LabBroken:
+            if machine in cluster.managers:
+                raise
+            return ""
 
-    return next(filter(None, cluster.on_each(ask_for_leader, cluster.managers).values()), "")
+    def first_answer(machines: Sequence[Machine]) -> str:
+        return next(filter(None, cluster.on_each(ask_for_leader, machines).values()), "")
+
+    return first_answer(cluster.managers) or first_answer(cluster.workers)  # a step may have promoted a worker
 
 
 def read_manager_views(cluster: Cluster) -> tuple[ManagerView, ...]:

@@ -22,14 +22,15 @@ from pathlib import Path
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
-from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
-from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, NODES
+from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Row
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.execution.background import read_watcher_log, start_watcher
 from swarmdrill._internal.pipeline.monitoring import exec_probe
+from swarmdrill._internal.pipeline.monitoring.leader_search import LeaderSearch, may_have_quorum
 from swarmdrill._internal.pipeline.monitoring.probe_restarts import ProbeRestarter
 from swarmdrill._internal.pipeline.request.drill_file import Probe
 
@@ -141,6 +142,7 @@ class Monitor:
     timeout_seconds: float = REQUEST_TIMEOUT_SECONDS  # for a network probe
     # Separate from `_write_lock`, so that a hanging mark delays no restart of the probe service.
     _restart_lock: threading.Lock = field(default_factory=threading.Lock)
+    _nodes: Sequence[Row] = ()  # as `_write_manager` last listed them
 
     def start(self) -> None:
         self.mark_file.write_bytes(_MARK_CONTENT)
@@ -165,7 +167,8 @@ class Monitor:
             if manager and self._restart_lock.acquire(blocking=False):  # skip this round during `pause_writes`
                 try:
                     with suppress(LabBroken, DaemonError):
-                        restarter.poll(self.cluster, manager)
+                        if manager.engine.may_lead():  # it may have stepped down just now; see `leader_search`
+                            restarter.poll(self.cluster, manager)
                 finally:
                     self._restart_lock.release()
 
@@ -310,34 +313,24 @@ class Monitor:
                     self._write_lock.release()
 
     def _find_manager(self) -> tuple[Machine | None, str, float]:
-        """Ask each manager for the leader, and record in `readiness_samples` whether all nodes are ready.
+        """Search for the leader, and record in `readiness_samples` whether all nodes are ready.
 
-        Returns (manager, "", time of the request) for the first that names one, else (None, error, time of the call).
+        Returns (machine, "", time of the request) for one that names a leader, else (None, error, time of the call).
         """
-        problem = "no manager is available"
-        began_at = time.time()
-        unreachable_count = 0
-        for machine in self.cluster.managers:
-            sent_at = time.time()
-            why = message("check that the swarm can be managed")
-            try:
-                nodes = machine.engine.listed(NODES, why=why, timeout=REQUEST_TIMEOUT_SECONDS).rows()
-            except DaemonError as error:
-                problem = str(summarize_error(error))
-                continue
-            except LabBroken:
-                unreachable_count += 1
-                continue
-            if any(node["ManagerStatus"] == "Leader" for node in nodes):
-                are_all_ready = sum(node["Status"] == "Ready" for node in nodes) >= len(self.cluster.machines)
-                self.readiness_samples.append(Sample(time.time(), "" if are_all_ready else "some nodes are not ready"))
-                return machine, "", sent_at
-            problem = f"{machine.name} has no leader"
-        if unreachable_count > len(self.cluster.managers) // 2:
-            problem = NOT_OBSERVED  # the unreachable managers may have a quorum among themselves
-        return None, problem, began_at
+        search = LeaderSearch(self.cluster, REQUEST_TIMEOUT_SECONDS)
+        manager = search.run(last_leader=self._write_manager)
+        if manager is None:
+            # An unreachable majority may have a quorum among themselves.
+            is_unknown = len(search.unreachable_managers) > len(self.cluster.managers) // 2
+            return None, NOT_OBSERVED if is_unknown else search.problem, search.sent_at
+        self._nodes = search.nodes
+        are_all_ready = sum(node["Status"] == "Ready" for node in search.nodes) >= len(self.cluster.machines)
+        self.readiness_samples.append(Sample(time.time(), "" if are_all_ready else "some nodes are not ready"))
+        return manager, "", search.sent_at
 
     def _write_mark(self, machine: Machine) -> None:
+        if not may_have_quorum(self.cluster, self._nodes):
+            return
         # A failed write may still have created the config, so names are never reused.
         name = f"{MARK_PREFIX}{next(self._mark_numbers)}"
         began_at = time.time()

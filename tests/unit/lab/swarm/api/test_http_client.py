@@ -177,3 +177,21 @@ def test_lost_ssh_connection_is_not_blamed_on_the_daemon(
     remote.is_connected = False
     with pytest.raises(MachineUnreachable, match="connection lost: manager1: docker config ls: no answer"):
         engine.listed(CONFIGS).rows()
+
+
+@pytest.mark.parametrize(
+    ("response", "may_lead"),
+    [
+        pytest.param(http_response("200 OK", b"# TYPE gauge\nswarm_manager_leader 0\n"), False, id="follower"),
+        pytest.param(http_response("200 OK", b"# TYPE gauge\nswarm_manager_leader 1\n"), True, id="leader"),
+        pytest.param(http_response("404 Not Found", b"404 page not found\n"), True, id="no such metric"),
+        pytest.param(b"", True, id="no answer"),
+    ],
+)
+def test_only_its_metrics_rule_out_that_an_engine_leads(
+    engine: Engine, set_response: SetResponse, remote: SimpleNamespace, response: bytes, may_lead: bool
+) -> None:
+    set_response(response)
+    listen = remote.forward_socket
+    remote.forward_socket = lambda local, path: listen(local, path) if path.endswith("/metrics.sock") else None
+    assert engine.may_lead() is may_lead

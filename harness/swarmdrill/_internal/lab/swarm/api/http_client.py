@@ -77,6 +77,12 @@ def post(socket_path: Path, resource: str, document: object, *, timeout: float) 
         return _request(connection, resource, json.dumps(document))
 
 
+def get_text(socket_path: Path, resource: str, *, timeout: float) -> str:
+    """GET a resource that is not JSON, such as `/metrics`, within `timeout` seconds in all. Raises NoAnswer."""
+    with closing(_UnixConnection(socket_path, timeout)) as connection:
+        return _exchange(connection, resource)[1].decode(errors="replace")
+
+
 def get_by_context(client: str, context: str, resource: str, *, timeout: float) -> ApiResponse:
     """Like `get`, through `context` with the docker executable `client`. Raises NoAnswer with the client's error."""
     connection = _DialStdioConnection(client, context, timeout)
@@ -102,6 +108,16 @@ def _read_chunks(response: HTTPResponse, sock: socket.socket, deadline: float) -
 
 
 def _request(connection: HTTPConnection, resource: str, body: str | None = None) -> ApiResponse:
+    status, content = _exchange(connection, resource, body)
+    try:
+        document = json.loads(content)
+    except ValueError as problem:  # for example, the response was cut off
+        raise NoAnswer(str(problem)) from None
+    return ApiResponse(document) if status < 400 else ApiResponse(None, error=str(document["message"]))
+
+
+def _exchange(connection: HTTPConnection, resource: str, body: str | None = None) -> tuple[int, bytes]:
+    """GET `resource`, or POST `body` to it. Return the response's status and content. Raises NoAnswer."""
     deadline = time.monotonic() + (connection.timeout or 0)
     try:
         if body is None:
@@ -111,9 +127,8 @@ def _request(connection: HTTPConnection, resource: str, body: str | None = None)
         # Keep the socket: `getresponse` clears this attribute if the daemon will close the connection.
         sock = connection.sock
         response = connection.getresponse()
-        document = json.loads(b"".join(_read_chunks(response, sock, deadline)))
+        return response.status, b"".join(_read_chunks(response, sock, deadline))
     except TimeoutError as problem:
         raise ResponseTimeout(str(problem)) from None
     except (OSError, HTTPException, ValueError) as problem:
         raise NoAnswer(str(problem) or type(problem).__name__) from None
-    return ApiResponse(document) if response.status < 400 else ApiResponse(None, error=str(document["message"]))

@@ -1,0 +1,122 @@
+"""The drill sends no request that would wait for a missing leader or quorum, and so delay the user's steps."""
+
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from fakes.cluster import cluster, machine
+from fakes.engine import FakeEngine
+from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
+from swarmdrill._internal.lab.swarm.replies import DaemonSilent, timeout_text
+from swarmdrill._internal.pipeline.execution.roles import current_leader
+from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
+
+NAMES = ("manager1", "manager2", "manager3", "worker1")
+NO_DAEMON = "Cannot connect to the Docker daemon at unix:///run/swarmdrill.sock. Is the docker daemon running?"
+
+
+def swarm_led_by(leader, **statuses):
+    """Return a cluster of `NAMES`. `statuses` replaces the manager status that the node list shows for a machine."""
+    statuses = {name: "Reachable" if "manager" in name else "" for name in NAMES} | {leader: "Leader"} | statuses
+    machines = [machine(name, FakeEngine(name)) for name in NAMES]
+    for each in machines:
+        each.engine.set_rows("node ls", *({"Hostname": name, "ManagerStatus": one} for name, one in statuses.items()))
+        each.engine.is_follower = each.name != leader
+        each.engine.create_config = Mock()
+    return cluster(*machines)
+
+
+def stop_engine(swarm, name):
+    swarm.machine(name).engine.is_follower = False  # its metrics cannot be read either
+    swarm.machine(name).engine.fail_with(NO_DAEMON)
+
+
+def disconnect(swarm, name):
+    engine = swarm.machine(name).engine
+    engine.may_lead = engine.listed = Mock(side_effect=MachineUnreachable(message("connection lost")))
+
+
+def asked_for_nodes(swarm):
+    return [each.name for each in swarm.machines if ("node ls",) in each.engine.client_calls]
+
+
+def monitor_of(swarm):
+    return Monitor(swarm, machine("client"), probes=[], resolve_service=lambda _: (), mark_file=Path())
+
+
+def monitored_leader(swarm):
+    manager, _error, _sent_at = monitor_of(swarm)._find_manager()
+    return manager.name if manager else ""
+
+
+@pytest.mark.parametrize("find_leader", [current_leader, monitored_leader])
+class TestFindingTheLeader:
+    @pytest.mark.parametrize("leader", ["manager3", "worker1"], ids=["manager", "promoted worker"])
+    def test_only_the_leader_gets_a_request(self, find_leader, leader):
+        swarm = swarm_led_by(leader)
+        assert find_leader(swarm) == leader
+        assert asked_for_nodes(swarm) == [leader]
+
+    def test_followers_of_a_stopped_leader_get_no_request(self, find_leader):
+        swarm = swarm_led_by("manager2")
+        stop_engine(swarm, "manager2")
+        assert find_leader(swarm) == ""
+        assert asked_for_nodes(swarm) == ["manager2"]
+
+    def test_unreachable_worker_changes_nothing(self, find_leader):
+        swarm = swarm_led_by("manager2")
+        stop_engine(swarm, "manager2")
+        disconnect(swarm, "worker1")
+        assert find_leader(swarm) == ""
+        assert asked_for_nodes(swarm) == ["manager2"]
+
+
+def test_leader_that_ssh_cannot_reach_is_no_outage():
+    """A follower is asked instead."""
+    swarm = swarm_led_by("manager1")
+    disconnect(swarm, "manager1")
+    assert monitored_leader(swarm) == "manager2"
+    with pytest.raises(LabBroken):
+        current_leader(swarm)
+
+
+def test_leader_whose_engine_is_still_starting_is_no_outage():
+    """It holds requests, but its followers already answer."""
+    swarm = swarm_led_by("manager1")
+    swarm.machine("manager1").engine.listed = Mock(side_effect=DaemonSilent("manager1", "node ls", timeout_text(2)))
+    assert monitored_leader(swarm) == "manager2"
+
+
+@pytest.mark.parametrize(
+    ("stopped", "statuses", "is_written"),
+    [
+        pytest.param([], {}, True, id="healthy"),
+        pytest.param(["manager2", "worker1"], {}, True, id="one follower stopped"),
+        pytest.param(["manager2", "manager3"], {}, False, id="both stopped, and still listed as reachable"),
+        pytest.param(["manager2"], {"manager3": "Unreachable"}, False, id="one stopped, one cut off"),
+        pytest.param(["manager2", "manager3"], {"manager2": "", "manager3": ""}, True, id="after --force-new-cluster"),
+        pytest.param(["manager2"], {"manager3": ""}, False, id="one of two managers stopped"),
+        pytest.param(["manager2"], {"manager3": "", "renamed": "Reachable"}, True, id="unknown host name"),
+    ],
+)
+def test_mark_is_written_only_with_a_quorum(stopped, statuses, is_written):
+    swarm = swarm_led_by("manager1", **statuses)
+    for name in stopped:
+        stop_engine(swarm, name)
+    monitor = monitor_of(swarm)
+    leader, _error, _sent_at = monitor._find_manager()
+    monitor._write_mark(leader)
+    assert leader.engine.create_config.called is is_written
+    assert bool(monitor.timed_writes) is is_written
+
+
+def test_follower_that_ssh_cannot_reach_counts_for_the_quorum():
+    swarm = swarm_led_by("manager1")
+    stop_engine(swarm, "manager2")
+    disconnect(swarm, "manager3")
+    monitor = monitor_of(swarm)
+    monitor._write_mark(monitor._find_manager()[0])
+    assert monitor.timed_writes
