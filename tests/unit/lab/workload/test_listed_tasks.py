@@ -34,20 +34,20 @@ def manager_with_tasks(*tasks: str) -> Machine:
     return machine_with_answers("manager1", {"service ps": "t1", "inspect": "\n".join(tasks)})
 
 
-def reply(command: str, *, exit_status: int, stdout: str) -> Reply:
-    """Return manager1's reply to `docker COMMAND`, with nothing on stderr."""
-    return classify_reply("manager1", command, exit_status, stdout, stderr="", elapsed_seconds=0, timeout_seconds=30)
+def reply(command: str, *, exit_status: int, stdout: str, stderr: str = "") -> Reply:
+    """Return manager1's reply to `docker COMMAND`."""
+    return classify_reply("manager1", command, exit_status, stdout, stderr, elapsed_seconds=0, timeout_seconds=30)
 
 
 class TestTasks:
     @pytest.mark.parametrize("stderr", ["Error: No such task: t2", "Error response from daemon: task t2 not found"])
     def test_task_removed_during_the_call_is_left_out(self, stderr: str) -> None:
-        """These are the errors of 20.10.24 and 26.1.5. The client exits with 1, which must not raise.
-
-        A real client still prints the other task, t1. The fake prints nothing when it fails, so the result is empty.
-        """
-        manager = machine_with_answers("manager1", {"service ps": "t1\nt2", "inspect": (1, stderr)})
-        assert tasks.list_service_tasks(manager, "web") == ()
+        """These are the errors of 20.10.24 and 26.1.5. The client prints the other task, and exits with 1."""
+        manager = machine("manager1")
+        ids = reply("service ps", exit_status=0, stdout="t1\nt2")
+        details = reply("inspect", exit_status=1, stdout="t1 running running node1", stderr=stderr)
+        manager.engine.docker = Mock(side_effect=[ids, details])
+        assert tasks.list_service_tasks(manager, "web") == (tasks.TaskView("t1", "running", "running", "node1"),)
 
     def test_other_refusal_raises(self) -> None:
         manager = machine_with_answers(

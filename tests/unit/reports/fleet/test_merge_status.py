@@ -238,7 +238,7 @@ def test_merge_sees_exit_status_and_early_failure_of_plain_pytest(
     # No scenario failed, so the merge counts it as a missing verdict.
     assert main(["merge", str(session.reports)]) == NO_VERDICT
     # A second session fails on a bad option. It supersedes the first but stores no results, so there is nothing to
-    # merge. The merge cannot tell why a run stored nothing, and calls every such run interrupted.
+    # merge.
     run_session(tmp_path, "--shard=1/1", "--managers=x")
     assert main(["merge", str(session.reports)]) == REFUSED
-    assert "a later run was interrupted" in capsys.readouterr().err
+    assert "a later run ended without storing" in capsys.readouterr().err

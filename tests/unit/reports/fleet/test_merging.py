@@ -145,7 +145,7 @@ def test_previous_results_do_not_count_for_an_interrupted_run(tmp_path: Path) ->
     (shard / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-10 09:13:00.\n")
     assert merge([shard]).status == ExitStatus.GOOD
     (shard / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-11 09:13:00.\n")
-    with pytest.raises(UsageProblem, match="a later run was interrupted"):
+    with pytest.raises(UsageProblem, match="a later run ended without storing"):
         merge([shard])
 
 

@@ -187,9 +187,9 @@ def format_result(result: Verification) -> Iterator[str]:
     if result.depends_on:
         yield message("needed, but not part of a state backup:")
         yield from (f"  {localized(each.describe())}" for each in result.depends_on)
-    # `passed` counts the addresses that packets got out to. An unfinished run may not have counted them.
+    # An unfinished run may not have counted the addresses that were reached (`passed`).
     if not result.offline and (result.passed or result.verdict is not BackupVerdict.UNKNOWN):
-        leaked = message("packets that left the lab: {passed}", passed=result.passed)
+        leaked = message("addresses reached outside the lab: {passed}", passed=result.passed)
         attempts = message("{left}; attempted destinations: {tried:,}", left=leaked, tried=result.tried)
         yield attempts if result.tried else leaked
     yield from (message("· {note}", note=note) for note in result.notes)

@@ -94,7 +94,7 @@ def read_fresh_records(
         if stale := merging.check_shard_age(shard_dir, record.began, start_times, max_age):
             problems.append(stale)
         elif attempt and attempt.began > record.began:  # the record is from an earlier run than the last
-            text = message("{directory}: a later run was interrupted before it stored any results", directory=shard_dir)
+            text = message("{directory}: a later run ended without storing any results", directory=shard_dir)
             problems.append(text)
         else:
             fresh.append((shard_dir, record))

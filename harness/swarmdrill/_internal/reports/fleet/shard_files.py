@@ -57,7 +57,7 @@ def read_shard_runs(directory: Path) -> Sequence[ShardRun | Message]:
         return [error.message]
     last_drill_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
     if all(last_drill_start > each.stored.run.end_timestamp + _ROUNDING_SECONDS for each in runs):  # or no runs
-        return [message("{directory}: a later run was interrupted before it stored any results", directory=directory)]
+        return [message("{directory}: a later run ended without storing any results", directory=directory)]
     if any(scenario_id_of(record.name) in _UNMERGEABLE_SCENARIOS for run in runs for record in run.stored.scenarios):
         raise UsageProblem(
             message("{directory} is not a shard: run certify or upgrade with --shard", directory=directory)
