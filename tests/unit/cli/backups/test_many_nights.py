@@ -2,7 +2,7 @@
 
 The newest seven archives are always read. Older ones that lie between two archives of the same swarm nodes are skipped,
 as a guess. The guess is kept only if every manager has a good backup that is newer than all skipped archives.
-Otherwise every archive is read. Modification times give the order, so nothing is skipped if they are unreliable.
+Otherwise every archive is read. Modification times decide that, so nothing is skipped if they are unreliable.
 
 `tar(files, day=N)` builds an archive whose contents date from night N. `save(path, content, day=N)` writes a file with
 that night's modification time. An empty file stands for a failed backup.
@@ -83,6 +83,29 @@ def fail_last_ten_nights():
         save(archive_path(night), b"", day=night)
 
 
+def interrupt_copy(night, mtime):
+    save(archive_path(night), tar(day=night)[:1000])
+    os.utime(archive_path(night), (mtime, mtime))
+
+
+def interrupt_the_last_copy():
+    """Leave half a file that is dated at the epoch, as `rsync --partial` does."""
+    interrupt_copy(NIGHTS, mtime=0)
+
+
+def interrupt_the_last_copy_and_date_it_among_old_nights():
+    interrupt_copy(NIGHTS, mtime=Path(archive_path(OLD_NIGHT)).stat().st_mtime + 1)
+
+
+def interrupt_an_old_copy():
+    interrupt_copy(NIGHTS - 3, mtime=0)
+
+
+def interrupt_a_copy_without_a_date():
+    save("b/swarm-latest.tar", tar(day=NIGHTS)[:1000])
+    os.utime("b/swarm-latest.tar", (0, 0))
+
+
 def replace_the_manager_halfway():
     """Make the first nine nights backups of another node, n0."""
     save_nights(range(9), BackupBuilder("n0", days=CENTURY_DAYS).build_files())
@@ -122,6 +145,10 @@ def lose_the_times_with_the_newest_backup_in_the_middle():
         # The newest backup decides the status, and a good one is newer than all skipped archives.
         (fail_last_night, ExitStatus.FAILED, True),
         (fail_last_ten_nights, ExitStatus.FAILED, True),
+        (interrupt_the_last_copy, ExitStatus.FAILED, True),
+        (interrupt_the_last_copy_and_date_it_among_old_nights, ExitStatus.FAILED, True),
+        (interrupt_a_copy_without_a_date, ExitStatus.FAILED, True),
+        (interrupt_an_old_copy, ExitStatus.GOOD, True),
         (replace_the_manager_halfway, ExitStatus.GOOD, True),
         (add_an_encrypted_copy_of_an_old_night, ExitStatus.GOOD, True),
         # A skipped archive might be the missing manager's backup.

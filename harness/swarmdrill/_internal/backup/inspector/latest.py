@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 
 from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set
+from swarmdrill._internal.backup.inspector.dated_paths import job_of, sortable_dates
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect
 from swarmdrill._internal.backup.inspector.old_archives import OldArchives
 from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, ScanResult, SkippedFile, UnreadableBackup
@@ -99,11 +100,24 @@ def _skip_outdated(
                 current_backups.append((files, inspection))
                 yield files
     superseded_before = _oldest_good_backup_time(current_backups, keys) if failures else -math.inf
+    current_paths = [str(files.location[0]) for files, _ in current_backups]
     for failure in failures:
-        if failure.modified_at < superseded_before:
+        if failure.modified_at < superseded_before and not _may_be_newer_than_its_mtime(failure, current_paths):
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
         else:
             yield failure
+
+
+def _may_be_newer_than_its_mtime(failure: UnreadableBackup, current_paths: Sequence[str]) -> bool:
+    """Whether a failed backup's path has a later date than its job's good backup, or its time is unknown.
+
+    An interrupted copy may have any time. For example, `rsync --partial` dates what it leaves behind at the epoch.
+    """
+    dates = sortable_dates(failure.path)
+    good_dates = [sortable_dates(each) for each in current_paths if job_of(each) == job_of(failure.path)]
+    if good_dates and dates != min(good_dates):
+        return dates > min(good_dates)
+    return failure.modified_at <= 0
 
 
 def _is_of_former_manager(files: StateFiles, inspection: Inspection, newest: Inspection) -> bool:

@@ -7,7 +7,6 @@ Skipping is a guess. After the scan, the caller (`latest.py`) checks that every 
 than all skipped archives. If a manager has none, the caller scans again and skips nothing.
 """
 
-import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -15,15 +14,11 @@ from functools import cache
 from pathlib import Path
 
 from swarmdrill._internal.backup.inspector.archives import has_definite_archive_name
+from swarmdrill._internal.backup.inspector.dated_paths import job_of, sortable_dates
 from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, ScanResult, UnreadableBackup
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
 _ALWAYS_READ = 7  # a job's newest archives are always read, so that a failure in the last week is still listed
-# 2026-12-29, 20261229 or 29.12.2026, with an optional time of day; or Unix time.
-_DATE = re.compile(
-    r"(?<!\d)(?:(?:20\d\d[-_./]?[01]\d[-_./]?[0-3]\d|[0-3]\d[-_.][0-3]\d[-_.]20\d\d)"
-    r"(?:[-_T /]?[0-2]\d[-_:.h]?[0-5]\d(?:[-_:.m]?[0-5]\d)?)?|[12]\d{9})(?!\d)"
-)
 _Nodes = frozenset[tuple[str, str, str]]  # the swarm id, node id and role of each state directory in an archive
 
 
@@ -40,11 +35,10 @@ class OldArchives:
         for path in filter(has_definite_archive_name, paths):
             with suppress(OSError):  # the scan reports it
                 if path.is_file():
-                    job = tuple(_DATE.split(str(path)))  # the parts of the path around its dates
-                    mtimes_by_job[job][path] = path.stat().st_mtime
+                    mtimes_by_job[job_of(str(path))][path] = path.stat().st_mtime
         read_nodes = cache(self._read_nodes)
         for mtimes in mtimes_by_job.values():
-            oldest_first = sorted(mtimes, key=lambda path: (mtimes[path], path))
+            oldest_first = sorted(mtimes, key=lambda path: (sortable_dates(str(path)), mtimes[path], path))
             # The last candidate is never skipped, so only the other `_ALWAYS_READ - 1` newest archives are left out.
             candidates = oldest_first[: -(_ALWAYS_READ - 1)]
             self.skipped_mtimes |= {path: mtimes[path] for path in _between_same_nodes(candidates, read_nodes)}
