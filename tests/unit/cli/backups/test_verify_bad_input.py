@@ -148,6 +148,7 @@ def test_backups_of_two_swarms_are_rejected(verify: Verify, input_dir: Path, mon
     status, line = verify(*(BackupBuilder(node, days=CENTURY_DAYS).write_to(input_dir / node) for node in ("n1", "n2")))
     assert status == ExitStatus.BAD_REQUEST, line
     assert "backups of different swarms" in line
+    assert line.endswith(f"({input_dir}/n1, {input_dir}/n2)")
 
 
 @pytest.mark.parametrize(

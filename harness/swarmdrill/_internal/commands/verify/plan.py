@@ -94,7 +94,9 @@ def plan_restore(
 
 def _require_restorable(inspections: Sequence[Inspection], backup_set: BackupSet | None) -> None:
     if backup_set and not backup_set.of_one_swarm:
-        raise UsageProblem(message("these are backups of different swarms: verify each swarm separately"))
+        problem = message("these are backups of different swarms: verify each swarm separately")
+        one_per_swarm = {each.identity.cluster_id: each.name for each in inspections if each.identity}
+        raise UsageProblem(message("{problem} ({backups:,})", problem=problem, backups=[*one_per_swarm.values()]))
     if backup_set and backup_set.twice:
         duplicated = backup_set.twice  # the managers that have more than one backup
         problem = message(
