@@ -114,10 +114,12 @@ def _read_machine(machine: Machine) -> _MachineStatus:
         clock_offset = machine_time - closest_time_in_call
         node_id = _parse_node_id(certificate)
         host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested_state_path)
-        view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
+        may_manage = is_manager or wal_status == "0"  # a worker with a Raft log was promoted
+        view = read_manager_view(machine.engine) if may_manage and host.running else ManagerView(machine.name)
     except LabBroken as problem:
         return _MachineStatus(MachineReport(is_manager, running=None, error=summarize_error(problem)))
-    host = replace(host, leader=next((node.id for node in view.nodes if node.is_leader), ""), error=view.error)
+    leader_id = next((node.id for node in view.nodes if node.is_leader), "")
+    host = replace(host, leader=leader_id, error=view.error if is_manager else "")
     return _MachineStatus(host, view.nodes, clock_offset, has_raft_log=wal_status == "0")
 
 
@@ -125,8 +127,7 @@ def _find_leader(hosts: Mapping[str, MachineReport]) -> str:
     """Return the name of the machine to ask as leader, or "". Of several, choose the one that most managers name."""
     times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)  # by the leader's node id
     self_declared = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
-    # Only machines that the lab set up as managers are asked for the leader. So if a promoted worker leads, none
-    # declares itself. Any manager that knows a leader will do then, because it forwards every request.
+    # If the leader itself cannot be read, any manager that knows it will do, because it forwards every request.
     candidates = self_declared or [name for name, host in hosts.items() if host.leader]
     return max(candidates, key=lambda name: times_named_leader[hosts[name].leader], default="")
 
@@ -268,6 +269,7 @@ class Observer:
         nodes = self._machines[leader].nodes if leader else ()
         members = tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes)
         ready_ids = {each.id for each in members if each.is_ready}
+        ready_worker_ids = {each.id for each in members if each.is_ready and not each.reachability}
         for name, host in hosts.items():  # ask each unhealthy engine for its own swarm state, such as `locked`
             if not host.running or is_leaderless_error(host.error):  # without a leader, asking blocks for seconds
                 continue
@@ -276,7 +278,10 @@ class Observer:
             if is_failing_manager or is_unready_worker:
                 swarm = self._read_section(name, partial(swarm_state, self.cluster.machine(name).engine))
                 if swarm:
-                    hosts[name] = replace(host, swarm=swarm.state, error=swarm.error or host.error)
+                    # A demoted manager works, although it lists no nodes. The check of objects reports its new role.
+                    is_demoted = swarm.state == "active" and host.node_id in ready_worker_ids
+                    error = swarm.error or ("" if is_demoted else host.error)
+                    hosts[name] = replace(host, swarm=swarm.state, error=error)
         return Observation(hosts, leader, members if leader else None, has_ipvs=self._has_ipvs)
 
     @cached_property

@@ -124,6 +124,18 @@ def test_restore_that_does_nothing_fails(lab: SimulatedLab) -> None:
     assert finding_texts(outcome, "objects-lost") == ["network/app_default is lost", "service/app_web is lost"]
 
 
+def test_restore_that_demotes_a_manager_fails_only_for_that(lab: SimulatedLab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """manager1 lists no nodes any more, but still runs its task."""
+    monkeypatch.setitem(WEB, "deploy", {"replicas": 3})  # one on each manager
+    demote = {"run": "docker node demote manager1", "on": "manager2"}
+    wait_until_ready = {"run": "true", "order": "rolling"}
+    outcome = lab.drill(restore=[*RESTORE, wait_until_ready, demote])
+
+    assert outcome.verdict != "restores"
+    assert [each.id for each in outcome.reasons] == ["quorum-lost-in-backup", "objects-changed"]
+    assert "service-degraded" not in [each.what for each in outcome.not_checked]
+
+
 def test_backup_that_leaves_docker_stopped_fails(lab: SimulatedLab) -> None:
     """The backup never restarts manager3. A drill takes two backups, so that is found twice."""
     outcome = lab.drill(backup=[STOP, COPY_STATE, START | {"on": "manager1"}, START | {"on": "manager2"}])
