@@ -270,6 +270,30 @@ def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, clock,
     assert 0 <= task_age - healthy.baseline.stable_seconds <= 0.51  # simulated seconds
 
 
+@pytest.mark.parametrize(
+    ("healthy_at", "exits_at", "passes"),
+    [
+        pytest.param(15, NEVER, True, id="slow start"),
+        pytest.param(15, 22, False, id="exits soon after it is healthy"),
+        pytest.param(RECOVERY_SECONDS - 3, NEVER, True, id="healthy just in time"),
+        pytest.param(RECOVERY_SECONDS - 3, RECOVERY_SECONDS + 4, False, id="healthy just in time, and exits"),
+    ],
+)
+def test_task_is_watched_from_its_first_passed_health_check(healthy, clock, healthy_at, exits_at, passes):
+    """The containers start with the wait. The times are seconds from then."""
+    started_at = clock.now
+
+    def observe_basics():
+        age = clock.now - started_at
+        running = healthy.observation.services["app_web"].running if healthy_at <= age < exits_at else ()
+        tasks = (replace(each, seconds=age, startup_seconds=healthy_at) for each in running)
+        return with_web_service(healthy.observation, running=tuple(tasks))
+
+    assessment = wait_for_recovery(NO_MESSAGE, fake_observer(observe_basics), healthy.baseline).assess()
+    assert (not assessment.problems) is passes
+    assert clock.now - started_at >= min(healthy_at + healthy.baseline.stable_seconds, exits_at)
+
+
 def test_slow_tests_are_not_run_just_before_the_tasks_are_stable(healthy, clock):
     """A full observation would be due after 12 s, when the tasks have run for 7 of their 10 s."""
     started_at = clock.now + 5

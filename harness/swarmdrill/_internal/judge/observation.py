@@ -13,7 +13,7 @@ from swarmdrill._internal.judge.state import ClusterState
 
 OWN_PREFIX = "swarmdrill-"  # starts the name of each object that swarmdrill creates for its own checks
 PROBE_SERVICE = f"{OWN_PREFIX}probe"
-# A task is stable once it has run for this long: twice Docker's default `--update-monitor`.
+# A task is stable once it has been healthy for this long: twice Docker's default `--update-monitor`.
 STABLE_SECONDS = 10
 
 
@@ -58,6 +58,12 @@ class TaskRun:
     slot: str
     machine: str
     seconds: float
+    startup_seconds: float = 0.0  # the part of `seconds` before its health check first passed
+
+    @property
+    def healthy_seconds(self) -> float:
+        """For how long it has been healthy. Without a health check, that is since its start."""
+        return self.seconds - self.startup_seconds
 
 
 @dataclass(frozen=True)
@@ -158,7 +164,7 @@ class Baseline:
     seen: Observation
     same_ids: bool = True  # objects must keep their ids; False if the procedure recreates them
     former: Mapping[str, str] = field(default_factory=dict)  # the old name of each replaced machine, by its new name
-    stable_seconds: float = STABLE_SECONDS  # how long a task must have run to count as stable
+    stable_seconds: float = STABLE_SECONDS  # how long a task must have been healthy to count as stable
     data: DataBaseline = field(default_factory=DataBaseline)
 
     def old_name(self, machine: str) -> str:

@@ -23,19 +23,20 @@ _CRASH_LOOP_THRESHOLD = 2  # crashes in one slot
 
 
 def stable_tasks(service: Service, min_seconds: float) -> list[TaskRun]:
-    """Return up to one task per slot that has run for `min_seconds`, and clearly outlived the slot's crashed tasks."""
+    """Return up to one task per slot that has been healthy for `min_seconds`, and outlived the slot's crashed tasks."""
 
     def is_stable(task: TaskRun) -> bool:
         # If the slot's tasks have crashed after N seconds, this one may still do so until it is well past that age.
         crash_ages = [each.seconds for each in service.crashed if each.slot == task.slot]
-        return task.seconds >= min_seconds and all(task.seconds >= age + STABLE_SECONDS for age in crash_ages)
+        has_outlived_crashes = all(task.seconds >= age + STABLE_SECONDS for age in crash_ages)
+        return task.healthy_seconds >= min_seconds and has_outlived_crashes
 
     return _one_per_slot(filter(is_stable, service.running))
 
 
 def seconds_until_stable(services: Iterable[Service], min_seconds: float) -> float:
-    """Return how long it takes until every task that runs now has run for `min_seconds`."""
-    return max([0.0, *(min_seconds - task.seconds for service in services for task in service.running)])
+    """Return how long it takes until every task that runs now has been healthy for `min_seconds`."""
+    return max([0.0, *(min_seconds - task.healthy_seconds for service in services for task in service.running)])
 
 
 def _one_per_slot(tasks: Iterable[TaskRun]) -> list[TaskRun]:

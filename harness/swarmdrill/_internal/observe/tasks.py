@@ -48,6 +48,8 @@ class Container:
     started_at: float
     finished_at: float | None = None
     exit_reason: Literal["", "completed", "interrupted", "unhealthy", "other"] = ""
+    has_health_check: bool = False
+    clock_offset: float = 0.0  # by how many seconds the machine's clock is ahead
 
     def as_task_run(self) -> TaskRun:
         seconds = (self.finished_at or time.time()) - self.started_at
@@ -66,6 +68,7 @@ class TaskReader:
     # By task id: the monotonic time at which its container was first seen without a live task.
     _unmanaged_since: dict[str, float] = field(default_factory=dict)
     _grace_seconds: dict[str, float] = field(default_factory=dict)  # the stop grace period, by task id
+    _startup_seconds: dict[str, float] = field(default_factory=dict)  # by task id, as first seen
 
     def read_running_containers(self, machine: Machine, clock_offset: float) -> list[Container]:
         """Record the machine's task containers; return the running, healthy ones. Raises DaemonError or LabBroken."""
@@ -129,8 +132,9 @@ class TaskReader:
         name, mode = spec["Name"], spec["Mode"]
         policy = spec["TaskTemplate"].get("RestartPolicy") or {}
         scheduled = [each for each in tasks if each["DesiredState"] in ("ready", "running")]  # those meant to run
-        running_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "running"}
-        runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)  # manager and engine agree
+        running_tasks = {each["ID"]: each for each in scheduled if each["Status"]["State"] == "running"}
+        confirmed = (each for each in running if each.task_id in running_tasks)  # manager and engine agree
+        runs = tuple(self._healthy_run(each, running_tasks[each.task_id]) for each in confirmed)
         longest_so_far = self._longest_run_seconds.get(name, 0.0)
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
         self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
@@ -157,6 +161,15 @@ class TaskReader:
             rerun=tuple(each.as_task_run() for each in completed_after_action),  # ran again after the action
             may_finish=not always_restarts and _may_be_one_off(spec),  # its task may be meant to exit for good
         )
+
+    def _healthy_run(self, container: Container, task: Document) -> TaskRun:
+        """Return the run of a task that is in state running, with the time that its health check took to pass."""
+        run = container.as_task_run()
+        if container.has_health_check and run.id not in self._startup_seconds:
+            # A node reports a task as running once its health check has passed. A later report may renew the timestamp.
+            healthy_at = datetime.fromisoformat(task["Status"]["Timestamp"]).timestamp() - container.clock_offset
+            self._startup_seconds[run.id] = min(max(round(healthy_at - container.started_at, 1), 0), run.seconds)
+        return replace(run, startup_seconds=self._startup_seconds.get(run.id, 0.0))
 
     def _most_relevant_error(
         self, tasks: Sequence[Document], scheduled: Sequence[Document], *, was_stopped_as_unhealthy: bool
@@ -200,6 +213,8 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
         ports=tuple(int(each.removesuffix("/tcp")) for each in exposed_ports if re.fullmatch(r"\d+/tcp", each)),
         directory=str(PurePosixPath(inspected["HostnamePath"]).parent),
         started_at=datetime.fromisoformat(state["StartedAt"]).timestamp() - clock_offset,
+        has_health_check=bool(state.get("Health")),
+        clock_offset=clock_offset,
     )
     if state["Status"] != "exited" or container.service.startswith(OWN_PREFIX):
         return container

@@ -100,7 +100,7 @@ def wait_until_deployed(
             return 0  # tasks are still starting; later they only have to stay up, which needs fewer polls
         return min(seconds_until_stable(services, STABLE_SECONDS), STABILITY_POLL_SECONDS)
 
-    seconds = RECOVERY_SECONDS + stable_for
+    seconds = RECOVERY_SECONDS + STABLE_SECONDS + stable_for
     wait_for_services(observer, has_started, seconds, cannot_start=cannot_start, pause_after=pause_after)
 
 

@@ -10,7 +10,13 @@ from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge.checks import ALL_CHECKS, Assessment, Check, assess, check_containers, check_id
-from swarmdrill._internal.judge.observation import PROBE_SERVICE, Baseline, Observation, UnmanagedContainer
+from swarmdrill._internal.judge.observation import (
+    PROBE_SERVICE,
+    STABLE_SECONDS,
+    Baseline,
+    Observation,
+    UnmanagedContainer,
+)
 from swarmdrill._internal.judge.reasons import Reason, Severity, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.services import seconds_until_stable
@@ -47,7 +53,7 @@ def wait_for_recovery(
         stopped_early = bool(assess(baseline, observation, checks).failures)  # done, although checks still fail
     except ConditionNotMet:  # the deadline has passed
         stopped_early = False
-        observation = observer.add_details(observer.observe_basics())
+        observation = observer.add_details(poller.finish_watching_tasks())
         if check_containers in checks and any(map(_is_within_grace_period, observation.unmanaged)):
             observation = _wait_out_grace_period(observer, observation)
     if observation.leader:  # remove the service with which the basic observations test scheduling
@@ -118,6 +124,20 @@ class _RecoveryPoller:
         if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_losses(assessment):
             return Done(observation)
         return NotYet(self.pending_reason)
+
+    def finish_watching_tasks(self) -> Observation:
+        """Return a basic observation after the deadline, once the tasks that were healthy in time have stayed up."""
+        observation = self.observer.observe_basics()
+
+        def poll_stable() -> Answer[None]:
+            nonlocal observation
+            observation = self.observer.observe_basics()
+            return NotYet(self.pending_reason) if self._remaining_stability_seconds(observation) else Done(None)
+
+        if 0 < self._remaining_stability_seconds(observation) <= STABLE_SECONDS:
+            with suppress(ConditionNotMet):
+                self.observer.cluster.wait(message("the swarm has recovered"), poll_stable, seconds=STABLE_SECONDS + 1)
+        return observation
 
     def _observe_basics(self) -> tuple[Observation, Sequence[Reason]]:
         """Return a basic observation and its failures, and set the pause before the next one."""
