@@ -47,6 +47,15 @@ def monitor_of(swarm):
     return Monitor(swarm, machine("client"), probes=[], resolve_service=lambda _: (), mark_file=Path())
 
 
+def monitor_after_one_round(swarm):
+    """Let a monitor find the leader, check the quorum and write a mark, and then poll the leader again."""
+    monitor = monitor_of(swarm)
+    for loop in (monitor._poll_leader, monitor._run_timed_writes, monitor._poll_leader):
+        monitor._stop_event = Mock(wait=Mock(side_effect=[False, True]))
+        loop()
+    return monitor
+
+
 def monitored_leader(swarm):
     manager, _error, _sent_at = monitor_of(swarm)._find_manager()
     return manager.name if manager else ""
@@ -91,7 +100,7 @@ def test_leader_whose_engine_is_still_starting_is_no_outage():
 
 
 @pytest.mark.parametrize(
-    ("stopped", "statuses", "is_written"),
+    ("stopped", "statuses", "has_quorum"),
     [
         pytest.param([], {}, True, id="healthy"),
         pytest.param(["manager2", "worker1"], {}, True, id="one follower stopped"),
@@ -102,21 +111,22 @@ def test_leader_whose_engine_is_still_starting_is_no_outage():
         pytest.param(["manager2"], {"manager3": "", "renamed": "Reachable"}, True, id="unknown host name"),
     ],
 )
-def test_mark_is_written_only_with_a_quorum(stopped, statuses, is_written):
+def test_leader_without_a_quorum_gets_no_write_and_is_an_outage(stopped, statuses, has_quorum):
     swarm = swarm_led_by("manager1", **statuses)
     for name in stopped:
         stop_engine(swarm, name)
-    monitor = monitor_of(swarm)
-    leader, _error, _sent_at = monitor._find_manager()
-    monitor._write_mark(leader)
-    assert leader.engine.create_config.called is is_written
-    assert bool(monitor.timed_writes) is is_written
+    monitor = monitor_after_one_round(swarm)
+    assert swarm.machine("manager1").engine.create_config.called is has_quorum
+    assert monitor.management_samples[-1].passed is has_quorum
 
 
-def test_follower_that_ssh_cannot_reach_counts_for_the_quorum():
+@pytest.mark.parametrize(
+    "error", [MachineUnreachable(message("connection lost")), DaemonSilent("manager3", "ps", timeout_text(1))]
+)
+def test_unreachable_or_slow_follower_counts_for_the_quorum(error):
     swarm = swarm_led_by("manager1")
     stop_engine(swarm, "manager2")
-    disconnect(swarm, "manager3")
-    monitor = monitor_of(swarm)
-    monitor._write_mark(monitor._find_manager()[0])
+    swarm.machine("manager3").engine.listed = Mock(side_effect=error)
+    monitor = monitor_after_one_round(swarm)
     assert monitor.timed_writes
+    assert monitor.management_samples[-1].passed

@@ -1,7 +1,7 @@
 """Find periods of downtime in the monitor's samples, by the definitions that `certify` and `upgrade` share.
 
 An *outage* of a probe is a period in which no node answers it. Service is *degraded* while fewer nodes answer than in
-the baseline, which includes outages. A *management outage* is a period in which no manager names a leader.
+the baseline, which includes outages. A *management outage* is a period in which no leader has a quorum.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

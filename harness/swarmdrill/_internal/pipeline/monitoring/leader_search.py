@@ -17,6 +17,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent
 
+_ENGINE_TIMEOUT_SECONDS = 1
 _WHY = message("check that the swarm can be managed")
 
 
@@ -80,11 +81,10 @@ def may_have_quorum(cluster: Cluster, nodes: Sequence[Row]) -> bool:
 
 
 def _is_engine_stopped(cluster: Cluster, hostname: str) -> bool:
-    """Whether the machine's engine does not answer. An engine closes its socket before it leaves the Raft group."""
-    machine = next((each for each in cluster.machines if each.name == hostname), None)
-    try:
-        return machine is not None and not machine.engine.listed(CONTAINERS, why=_WHY).succeeded
-    except DaemonError:
-        return True
-    except LabBroken:  # the machine cannot be reached, which says nothing about its engine
-        return False
+    """Whether the machine's engine refuses connections. It closes its socket before it leaves the Raft group."""
+    for machine in (each for each in cluster.machines if each.name == hostname):
+        try:
+            machine.engine.listed(CONTAINERS, why=_WHY, timeout=_ENGINE_TIMEOUT_SECONDS)
+        except LabBroken as error:  # an engine that is slow or cannot be reached may still take part in Raft
+            return isinstance(error, DaemonSilent) and error.is_connection_failure
+    return False

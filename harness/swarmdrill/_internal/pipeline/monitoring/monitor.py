@@ -24,7 +24,7 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
-from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Row
+from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Filters, Row
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
@@ -45,7 +45,7 @@ EXEC_POLL_SECONDS = 0.5  # between checks for due exec probes
 MARK_INTERVAL_SECONDS = 3.0
 TASK_POLL_SECONDS = 1.0  # between listings of the running tasks
 _MARK_CONTENT = b"a mark of the drill\n"
-_TASK_FILTER = {"label": "com.docker.swarm.task.id"}
+_TASK_FILTER: Filters = {"label": "com.docker.swarm.task.id", "health": ("healthy", "none")}  # none: it has no check
 LATE_SECONDS = 1.0  # a slower response is an outage; a healthy manager answers within hundredths of a second
 REQUEST_TIMEOUT_SECONDS = 2.0
 REQUESTS_PER_SECOND = 20  # of all network probes together
@@ -143,6 +143,7 @@ class Monitor:
     # Separate from `_write_lock`, so that a hanging mark delays no restart of the probe service.
     _restart_lock: threading.Lock = field(default_factory=threading.Lock)
     _nodes: Sequence[Row] = ()  # as `_write_manager` last listed them
+    _lacks_quorum: bool = False  # the leader has lost it, but has not stepped down yet, which takes up to 20 s
 
     def start(self) -> None:
         self.mark_file.write_bytes(_MARK_CONTENT)
@@ -164,7 +165,8 @@ class Monitor:
         restarter = ProbeRestarter()
         while not self._stop_event.wait(TASK_POLL_SECONDS * self.interval_factor):
             manager = self._write_manager
-            if manager and self._restart_lock.acquire(blocking=False):  # skip this round during `pause_writes`
+            # Skip this round during `pause_writes`.
+            if manager and not self._lacks_quorum and self._restart_lock.acquire(blocking=False):
                 try:
                     with suppress(LabBroken, DaemonError):
                         if manager.engine.may_lead():  # it may have stepped down just now; see `leader_search`
@@ -177,7 +179,7 @@ class Monitor:
             self.sample_tasks()
 
     def sample_tasks(self) -> None:
-        """Record which of the user's tasks run now, according to each node's own engine."""
+        """Record which of the user's tasks run now and are healthy, according to each node's own engine."""
         running: set[str] = set()
         why = message("list the node's task containers")
         for machine in self.cluster.machines:
@@ -292,6 +294,8 @@ class Monitor:
     def _poll_leader(self) -> None:
         while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
             self._write_manager, problem, sent_at = self._find_manager()  # `problem` is empty if there is a leader
+            if not problem and self._lacks_quorum:
+                problem = "the leader has no quorum"
             # A starting engine holds requests until its swarm is up. So a late answer is a failure, then a success.
             if not problem and time.time() - sent_at > LATE_SECONDS * self.interval_factor:
                 self.management_samples.append(Sample(sent_at, error="no answer yet"))  # the outage starts here
@@ -299,10 +303,13 @@ class Monitor:
             self.management_samples.append(Sample(sent_at, error=problem))
 
     def _run_timed_writes(self) -> None:
-        """Write marks. This has its own thread, because a write hangs when the leader is lost."""
+        """Check the quorum and write marks. This has its own thread, because both can hang."""
         last_mark_at = 0.0
         while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
             manager = self._write_manager
+            self._lacks_quorum = manager is not None and not may_have_quorum(self.cluster, self._nodes)
+            if self._lacks_quorum:
+                continue
             is_due = time.time() - last_mark_at > MARK_INTERVAL_SECONDS * self.interval_factor
             if manager and is_due and self._write_lock.acquire(blocking=False):  # skip this round during `pause_writes`
                 last_mark_at = time.time()
@@ -329,8 +336,6 @@ class Monitor:
         return manager, "", search.sent_at
 
     def _write_mark(self, machine: Machine) -> None:
-        if not may_have_quorum(self.cluster, self._nodes):
-            return
         # A failed write may still have created the config, so names are never reused.
         name = f"{MARK_PREFIX}{next(self._mark_numbers)}"
         began_at = time.time()
