@@ -72,7 +72,8 @@ METHODS = {
     "quickstart": "Its two labs compete for the cores. A restore that hits "
     "[libnetwork#1765](claims.md#libnetwork-1765) takes about a minute longer.",
     "overhead": "Three managers. The [script](../tools/bench/cold_backup/bare.sh) waits only until every node serves. "
-    "The processor time is that of the whole host, which must be otherwise idle.",
+    "`certify` also watches the tasks for 24 s in all, and after each restart starts two more containers per node, to "
+    "test discovery and scheduling. The processor time is that of the whole host, which must be otherwise idle.",
     "faults": "One manager, one worker and a procedure that copies volumes without stopping Docker.",
     "verdicts": "Three managers. A passing drill watches tasks for 10 s after the deployment and after the restore, "
     "and for 2 s after each backup.",

@@ -18,12 +18,12 @@ from swarmdrill._internal.pipeline.execution.background import install_units, re
 from swarmdrill._internal.pipeline.monitoring.monitor import REQUESTS_PER_SECOND
 
 DOCUMENT = ROOT / "examples" / "procedures" / "document" / "drill.yaml"
-FOUR = ("stack-removed", "secrets-removed", "one-manager-lost", "all-managers-lost")
+DISASTERS = ("stack-removed", "one-manager-lost", "all-managers-lost")
 PROBED_SECONDS = 10
 
 
 def measure(rounds: int) -> Mapping[str, list[float]]:
-    """Return the values of each round, by figure; four disasters run only once. Raises LabBroken on a failure."""
+    """Return the values of each round, by figure; three disasters run only once. Raises LabBroken on a failure."""
     with tempfile.TemporaryDirectory() as scratch:
         return collect_values(_measure_rounds(Path(scratch), rounds))
 
@@ -52,13 +52,13 @@ def _measure_rounds(scratch: Path, rounds: int) -> Iterator[Seconds]:
     for number in range(rounds):
         reports = scratch / str(number)
         yield {
-            "certify": time_command(reports, "certify", str(DOCUMENT), f"--disaster={FOUR[0]}"),
+            "certify": time_command(reports, "certify", str(DOCUMENT), f"--disaster={DISASTERS[0]}"),
             **_harness_overhead(reports),
         }
         yield {"verify": time_command(reports, "verify", *backups)}
         yield {"verify, offline": time_command(reports, "verify", "--offline", *backups)}
-    four = (f"--disaster={each}" for each in FOUR)
-    yield {"certify, four": time_command(scratch / "four", "certify", str(DOCUMENT), "--side-by-side=4", *four)}
+    options = (f"--disaster={each}" for each in DISASTERS)
+    yield {"certify, three": time_command(scratch / "three", "certify", str(DOCUMENT), "--side-by-side=3", *options)}
 
 
 def time_command(reports: Path, *words: str) -> float:
