@@ -122,10 +122,10 @@ def check_external_signal_counts_as_a_restart(machine: Machine) -> None:
 
 def check_metrics_show_leadership(machine: Machine) -> None:
     """The monitor sends its requests only to an engine that may lead, so a leader must never be ruled out."""
+    machine.run("docker swarm leave --force && systemctl restart docker")
     assert not machine.engine.may_lead()
     machine.run(f"docker swarm init --advertise-addr {machine.address}")
     assert machine.engine.may_lead()
-    machine.run("docker swarm leave --force")
 
 
 def check_journal_shows_the_engine_log(machine: Machine) -> None:
