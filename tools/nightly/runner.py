@@ -138,7 +138,7 @@ def count_tests(report: Path) -> Counts | None:
         cases = ElementTree.parse(report).iter("testcase")
     except (OSError, ElementTree.ParseError):
         return None
-    found = Counter(_outcome(case) for case in cases)
+    found = Counter(_outcome(case) for case in cases if case.get("name"))  # an interrupted test has no name
     return Counts(found["passed"], found["failed"], found["skipped"])
 
 

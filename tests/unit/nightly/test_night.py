@@ -267,3 +267,9 @@ def test_a_step_of_a_background_job_can_be_interrupted(tmp_path: Path) -> None:
         assert runner.run_logged([sys.executable, "-c", fail_if_sigint_is_ignored], tmp_path, tmp_path / "log", 60) == 0
     finally:
         signal.signal(signal.SIGINT, previous_handler)
+
+
+def test_interrupted_test_is_not_counted_as_passed(tmp_path):
+    report = tmp_path / "report.xml"
+    report.write_text('<testsuite><testcase name="a"/><testcase time="0.1"/></testsuite>', encoding="utf-8")
+    assert runner.count_tests(report).passed == 1
