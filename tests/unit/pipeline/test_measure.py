@@ -1,7 +1,7 @@
 """Recovery times are computed from the monitor's samples, and a gap in monitoring is not an outage.
 
 The monitor samples the swarm during a drill. A gap is a run of samples that could not observe it. A management outage
-is time without a leader, and a target is the user's limit for such a time. The RTO is the time that a recovery takes.
+is time without a quorum, and a target is the user's limit for such a time. The RTO is the time that a recovery takes.
 """
 
 from pathlib import Path

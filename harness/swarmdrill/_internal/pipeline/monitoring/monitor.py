@@ -122,7 +122,7 @@ class Monitor:
     mark_file: Path  # receives the content of a mark
     requests_per_second: float = REQUESTS_PER_SECOND
     interval_factor: float = 1.0  # lengthens all intervals
-    management_samples: list[Sample] = field(default_factory=list)  # each passes if a manager reported a leader
+    management_samples: list[Sample] = field(default_factory=list)  # each passes if a leader had a quorum
     exec_samples: dict[str, list[Sample]] = field(default_factory=dict)
     timed_writes: list[TimedWrite] = field(default_factory=list)  # the marks that were written
     _stop_event: threading.Event = field(default_factory=threading.Event)
