@@ -96,8 +96,9 @@ COMMANDS = (
     ACTIVE,
     "bash -c 'trap \"service docker start; exit 9\" TERM; service docker stop; kill -TERM $$; sleep 60'",
     ACTIVE,
-    # An engine that died.
-    "kill -KILL $(cat /run/docker.pid); while systemctl is-active --quiet docker; do sleep 0.1; done",
+    # An engine that died. The unit is `deactivating` until its ExecStopPost has finished.
+    "kill -KILL $(cat /run/docker.pid); "
+    "while systemctl is-active docker | grep -Eqx 'active|deactivating'; do sleep 0.1; done",
     ACTIVE,
     f"systemctl is-failed {UNITS}",
     "systemctl show -p ActiveState,SubState,Result docker",
