@@ -18,7 +18,7 @@ class Footprint:
 
 
 # A scenario on containers mostly waits for elections; the clusters per core are an estimate. Ten clusters running all
-# scenarios peaked at about 5 GB on the whole host (docs/performance.md).
+# scenarios peaked at about 5 GB on the whole host.
 CONTAINER_FOOTPRINT = Footprint(clusters_per_core=5, gib_per_machine=0.25)
 # A VM takes 1 GiB for the guest, and the rest for its emulator. A cluster of VMs keeps two cores busy.
 VM_FOOTPRINT = Footprint(clusters_per_core=0.5, gib_per_machine=1.2)

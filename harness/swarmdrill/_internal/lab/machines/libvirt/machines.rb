@@ -2,8 +2,7 @@
 require "digest"
 
 module SwarmdrillMachines
-  # With these CPU features, the emulator runs TLS and digest steps as one call instead of thousands of instructions
-  # (docs/performance.md).
+  # With these CPU features, the emulator runs TLS and digest steps as one call instead of thousands of instructions.
   EMULATED_FEATURES = %w[aes pclmuldq sha-ni].freeze
   # Mitigations for hardware flaws cost an emulated CPU a third of its time and protect nothing. `rep movs` is fast on
   # real hardware, but is emulated step by step.
