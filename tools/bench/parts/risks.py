@@ -12,6 +12,8 @@ from swarmdrill._internal.base.messages import quoted
 
 BACKUP = ROOT / "tests" / "unit" / "commands" / "upgrade" / "recorded" / "backup.tar.gz"
 COMMANDS = {"risks": ("upgrade", "--to=29.0.0", f"--backup={BACKUP}"), "risks, inspect": ("inspect", str(BACKUP))}
+# The backup's stack. A command that names it has read the Raft log.
+STACK = "shop"
 
 
 def measure(rounds: int) -> Mapping[str, list[float]]:
@@ -24,6 +26,6 @@ def measure(rounds: int) -> Mapping[str, list[float]]:
                 done = subprocess.run(command, cwd=scratch, capture_output=True, text=True, timeout=120, check=False)
                 seconds[name].append(time.perf_counter() - started)
                 # Exit 1 is a result: the swarm has known risks, and its certificate expires.
-                if done.returncode not in (0, 1) or "manager1" not in done.stdout:
+                if done.returncode not in (0, 1) or STACK not in done.stdout:
                     raise LabBroken(quoted(done.stdout + done.stderr))
     return {name: values[1:] for name, values in seconds.items()}
