@@ -27,7 +27,7 @@ _INSPECT = """
 import contextlib, json, os, resource, sys, time
 from swarmdrill._internal.backup.inspector.keys import Keyring
 from swarmdrill._internal.cli.main import main
-opened, inner = 0.0, Keyring.open
+opened, inner = 0.0, Keyring.decrypt
 def timed(*arguments):
     global opened
     started = time.perf_counter()
@@ -36,7 +36,7 @@ def timed(*arguments):
     finally:
         opened += time.perf_counter() - started
 if sys.argv[2] == "opening":
-    Keyring.open = timed
+    Keyring.decrypt = timed
 started = time.perf_counter()
 with open(os.devnull, "w") as nowhere, contextlib.redirect_stdout(nowhere):
     assert main(["inspect", sys.argv[1]]) == 0
@@ -45,10 +45,10 @@ print(json.dumps([seconds, opened, resource.getrusage(resource.RUSAGE_SELF).ru_m
 """
 
 
-def measure_long_log() -> Mapping[str, float]:
+def measure_long_log(entries: int = ENTRIES) -> Mapping[str, float]:
     """Return the seconds, the peak memory in MB, and the share of the time spent decrypting."""
     with TemporaryDirectory() as scratch:
-        _python(_WRITE, scratch, str(ENTRIES))
+        _python(_WRITE, scratch, str(entries))
         seconds, _, megabytes = json.loads(_python(_INSPECT, scratch, "all"))
         whole, opened, _ = json.loads(_python(_INSPECT, scratch, "opening"))
     return {"long log": seconds, "long log, memory": megabytes, "long log, opening": opened / whole}
@@ -57,8 +57,7 @@ def measure_long_log() -> Mapping[str, float]:
 def _python(code: str, *arguments: str) -> str:
     environment = {"PYTHONPATH": f"{ROOT / 'harness'}:{ROOT / 'tests'}", "PATH": "/usr/bin:/bin", "HOME": "/"}
     command = [sys.executable, "-c", code, *arguments]
-    done = subprocess.run(command, env=environment, check=True, capture_output=True, text=True, timeout=SECONDS)
-    return done.stdout
+    return subprocess.check_output(command, env=environment, text=True, timeout=SECONDS)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Store benchmark runs in `docs/measured`, and write those of one commit into `docs/performance.md`."""
+"""Store benchmark runs in `docs/measured`, and write those of one product version into `docs/performance.md`."""
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
@@ -9,7 +9,7 @@ from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from bench import figures
-from bench.sides import ROOT, Checkout
+from bench.sides import ROOT, Checkout, have_same_product
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, Text
@@ -19,8 +19,8 @@ from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.reports.results.records import HostRecord
 
 PAGE = ROOT / "docs" / "performance.md"
-# Holds the commit that the page shows, which is the one that was stored last.
-SHOWN_COMMIT_FILE = ROOT / "docs" / "measured" / "bench-commit.txt"
+# Lists the commits that the page shows. A benchmark can be repaired without measuring an unchanged product again.
+SHOWN_COMMITS_FILE = ROOT / "docs" / "measured" / "bench-commit.txt"
 BEGIN, END = "<!-- bench: what follows is written by `make bench ARGS=--docs` -->", "<!-- bench: end -->"
 Seconds = Annotated[float, Field(ge=0)]
 
@@ -77,6 +77,7 @@ METHODS = {
     "faults": "One manager, one worker and a procedure that copies volumes without stopping Docker.",
     "verdicts": "Three managers. A passing drill watches tasks for 10 s after the deployment and after the restore, "
     "and for 2 s after each backup.",
+    "stacks": "The procedure is the one that `init` generates.",
     "hosts": "The hosts share the cores and have no network delay. `-k`, `--shard` and `--profile` add a collection "
     "pass to the start.",
     "rehearsal": "One manager and one worker.",
@@ -129,27 +130,35 @@ def write(bench: BenchRun, table: Table = FLOW) -> None:
         raise UsageProblem(message("what is measured for the documentation has to be committed first"))
     table.file.parent.mkdir(exist_ok=True)
     table.file.write_bytes(STORED.dump_json(bench, indent=2) + b"\n")
-    SHOWN_COMMIT_FILE.write_text(f"{bench.sides[-1]}\n", encoding="utf-8")
+    commit = bench.sides[-1]
+    earlier = [each for each in _shown_commits() if each != commit and have_same_product(each, commit)]
+    SHOWN_COMMITS_FILE.write_text("".join(f"{each}\n" for each in (*earlier, commit)), encoding="utf-8")
     PAGE.write_text(update_page(PAGE.read_text(encoding="utf-8")), encoding="utf-8")
 
 
 def update_page(page: str) -> str:
-    """Return the page with the stored figures of the commit that it shows."""
+    """Return the page with the stored figures of the commits that it shows."""
     runs = {table: run for table in (FLOW, *PARTS) if (run := read_stored_run(table.file))}
-    return replace_between(page, BEGIN, END, render(runs, SHOWN_COMMIT_FILE.read_text(encoding="utf-8").strip()))
+    return replace_between(page, BEGIN, END, render(runs, *_shown_commits()))
 
 
-def render(runs: Mapping[Table, BenchRun], commit: str) -> str:
-    """Return each figure of `commit` once, as Markdown, and list the benchmarks that have not measured it."""
-    sections = [f"All figures are from commit {commit}. They are medians, with ranges."]
+def _shown_commits() -> list[str]:
+    return SHOWN_COMMITS_FILE.read_text(encoding="utf-8").split()
+
+
+def render(runs: Mapping[Table, BenchRun], *commits: str) -> str:
+    """Return each figure of `commits` once, as Markdown, and list the benchmarks that have measured none of them."""
+    names = " and ".join(commits)
+    origin = f"commits {names}, whose product code is identical" if len(commits) > 1 else f"commit {names}"
+    sections = [f"All figures are from {origin}. They are medians, with ranges."]
     unmeasured = []
     shown: set[str] = set()
     for table, description in {FLOW: FLOW_SUBJECT, **PARTS}.items():
         subject = description.removeprefix("only ")
         run = runs.get(table)
-        if run is None or run.sides[-1] != commit:
+        if run is None or run.sides[-1] not in commits:
             unmeasured.append(f"| `{table.command}` | {subject} |")
-        elif values := {name: each for name, each in run.seconds[commit].items() if name not in shown}:
+        elif values := {name: each for name, each in run.seconds[run.sides[-1]].items() if name not in shown}:
             shown |= values.keys()
             title = f"## {subject[0].upper()}{subject[1:]}"
             sections += [title, _describe_method(table, run), figures.table({"result": values}, ["result"])]
