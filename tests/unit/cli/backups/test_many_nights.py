@@ -125,11 +125,34 @@ def fail_an_old_night_while_a_manager_has_no_backup():
     save(archive_path(OLD_NIGHT), b"", day=OLD_NIGHT)
 
 
+def copy_without_times():
+    """Date the files a minute apart, newest night first, as a download might."""
+    for number, file in enumerate(sorted(Path("b").rglob("*.tar"), reverse=True)):
+        os.utime(file, (10**9 + 60 * number,) * 2)
+
+
 def copy_without_times_after_an_old_failure():
-    """Empty an old archive, then give all files one modification time, as a plain `cp` does."""
     save(archive_path(OLD_NIGHT), b"")
-    for file in Path("b").iterdir():
-        os.utime(file, (10**9, 10**9))
+    copy_without_times()
+
+
+def copy_without_times_after_the_last_night_failed():
+    fail_last_night()
+    copy_without_times()
+
+
+def copy_without_times_while_a_manager_has_no_backup():
+    fail_an_old_night_while_a_manager_has_no_backup()
+    copy_without_times()
+
+
+def copy_without_times_after_another_job_failed():
+    save(archive_path(OLD_NIGHT, "b/other-%F.tar"), b"")
+    copy_without_times()
+
+
+def fail_last_night_under_an_old_name():
+    save(archive_path(OLD_NIGHT), b"", day=NIGHTS)
 
 
 def lose_the_times_with_the_newest_backup_in_the_middle():
@@ -154,7 +177,11 @@ def lose_the_times_with_the_newest_backup_in_the_middle():
         # A skipped archive might be the missing manager's backup.
         (fail_an_old_night_while_a_manager_has_no_backup, ExitStatus.FAILED, False),
         # Without real modification times, any archive might be the newest.
-        (copy_without_times_after_an_old_failure, ExitStatus.FAILED, False),
+        (copy_without_times_after_an_old_failure, ExitStatus.GOOD, False),
+        (copy_without_times_after_the_last_night_failed, ExitStatus.FAILED, False),
+        (copy_without_times_while_a_manager_has_no_backup, ExitStatus.FAILED, False),
+        (copy_without_times_after_another_job_failed, ExitStatus.FAILED, False),
+        (fail_last_night_under_an_old_name, ExitStatus.FAILED, False),
         (lose_the_times_with_the_newest_backup_in_the_middle, ExitStatus.GOOD, False),
     ],
 )
@@ -168,3 +195,21 @@ def test_result_equals_that_of_reading_every_night(verify, monkeypatch, change, 
     assert verify() == (usual_status, without_note)
     assert usual_status == status, usual_output
     assert (SKIPPED_NOTE in usual_output) == skips_old_archives
+
+
+@pytest.mark.parametrize(
+    ("pattern", "status"),
+    [
+        ("b/%Y/%m/%d/m1.tar", ExitStatus.GOOD),
+        ("b/m1_%Y%m%dT0300.tar", ExitStatus.GOOD),
+        ("b/m1-%d-%m-%Y.tar", ExitStatus.FAILED),  # 06-01-2026 may be in January or June
+        ("b/m1-%j.tar", ExitStatus.FAILED),  # a number that is no date may be a rotating slot
+    ],
+)
+def test_old_failure_in_a_copy_without_times_is_skipped_only_if_its_path_dates_it(verify, pattern, status):
+    save_nights(range(NIGHTS), pattern=pattern)
+    save(archive_path(OLD_NIGHT, pattern), b"")
+    copy_without_times()
+    actual, output = verify()
+    assert actual == status, output
+    assert archive_path(OLD_NIGHT, pattern) in output

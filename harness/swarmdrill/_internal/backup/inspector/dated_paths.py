@@ -20,3 +20,9 @@ def sortable_dates(path: str) -> tuple[str, ...]:
     A date that ends with its year is left out, because it may start with the day or with the month.
     """
     return tuple(re.sub(r"\D", "", each) for each in _DATE.findall(path) if each[:4].isdigit())
+
+
+def is_dated_before(path: str, other: str) -> bool:
+    """Whether a path has an earlier date than another. False unless both have sortable dates in the same format."""
+    dates, other_dates = sortable_dates(path), sortable_dates(other)
+    return list(map(len, dates)) == list(map(len, other_dates)) and dates < other_dates

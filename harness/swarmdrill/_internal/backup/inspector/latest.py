@@ -9,7 +9,7 @@ from datetime import datetime
 from pathlib import Path
 
 from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set
-from swarmdrill._internal.backup.inspector.dated_paths import job_of, sortable_dates
+from swarmdrill._internal.backup.inspector.dated_paths import is_dated_before, job_of, sortable_dates
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect
 from swarmdrill._internal.backup.inspector.old_archives import OldArchives
 from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, ScanResult, SkippedFile, UnreadableBackup
@@ -59,7 +59,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     """Yield each node's newest backup and the failed backups. Skip old backups of former managers.
 
     A backup has failed if it is unreadable or cannot be restored. It is skipped with a note only if every manager has a
-    good backup whose files are newer than it.
+    newer good backup.
     """
     newest_by_node: dict[str, StateFiles] = {}  # by node id
     failures: list[UnreadableBackup] = []
@@ -100,12 +100,36 @@ def _skip_outdated(
                 current_backups.append((files, inspection))
                 yield files
     superseded_before = _oldest_good_backup_time(current_backups, keys) if failures else -math.inf
-    current_paths = [str(files.location[0]) for files, _ in current_backups]
     for failure in failures:
-        if failure.modified_at < superseded_before and not _may_be_newer_than_its_mtime(failure, current_paths):
+        if _is_superseded(failure, [files for files, _ in current_backups], superseded_before):
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
         else:
             yield failure
+
+
+def _is_superseded(failure: UnreadableBackup, current: Sequence[StateFiles], superseded_before: float) -> bool:
+    """Whether every manager's `current` backup is good and newer than a failed one."""
+    if superseded_before == -math.inf:
+        return False
+    if failure.modified_at < superseded_before:
+        return not _may_be_newer_than_its_mtime(failure, [str(files.location[0]) for files in current])
+    return _is_older_than_its_mtime(failure, current)
+
+
+def _is_older_than_its_mtime(failure: UnreadableBackup, current: Sequence[StateFiles]) -> bool:
+    """Whether a failed backup's path has an earlier date than all `current` archives, and it was copied with them.
+
+    A download, or `cp` without `-p`, gives every archive the time of the copy. A file that was written well after the
+    good archives is a later run, whatever its name says.
+    """
+    sources = [files.location[0] for files in current]
+    return any(job_of(str(each)) == job_of(failure.path) for each in sources) and all(
+        isinstance(each, Path)
+        and each.is_file()
+        and is_dated_before(failure.path, str(each))
+        and failure.modified_at < each.stat().st_mtime + SAME_RUN_WINDOW.total_seconds()
+        for each in sources
+    )
 
 
 def _may_be_newer_than_its_mtime(failure: UnreadableBackup, current_paths: Sequence[str]) -> bool:
