@@ -16,11 +16,11 @@ def as_json() -> str:
 
 
 def _certify() -> dict[str, int]:
-    """Fit a line through the two benchmarked sizes: one disaster, and four in parallel."""
+    """Fit a line through the two benchmarked sizes: one disaster, and three in parallel."""
     measured = json.loads((ROOT / "docs" / "measured" / "procedures.json").read_bytes())
     seconds = measured["seconds"][measured["sides"][-1]]
-    one, four = median(seconds["certify"]), median(seconds["certify, four"])
-    return {"first lab": round(one), "further lab": round((four - one) / 3)}
+    one, three = median(seconds["certify"]), median(seconds["certify, three"])
+    return {"first lab": round(one), "further lab": round((three - one) / 2)}
 
 
 def _upgrade() -> dict[str, int]:

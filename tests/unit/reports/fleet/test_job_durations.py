@@ -1,7 +1,7 @@
 """Batches of jobs, such as upgrades, split evenly into shards (CI jobs) by duration. `-s` prints the figures."""
 
 from collections.abc import Sequence
-from itertools import permutations
+from itertools import permutations, product
 
 import pytest
 
@@ -52,6 +52,8 @@ def lower_bound(seconds: Sequence[int], shards: int) -> float:
     3. The longer of the 2 shards takes at least half of that time.
 
     The loop applies this to each `count` of longest jobs. If `count` divides evenly, the mean is already as high.
+
+    Finally, a shard takes as long as some subset of the jobs, so the bound rises to the next such sum.
     """
     longest_first = sorted(seconds, reverse=True)
     bounds = [sum(seconds) / shards]
@@ -61,7 +63,21 @@ def lower_bound(seconds: Sequence[int], shards: int) -> float:
             jobs_in_fuller_shards = fuller_shards * (per_shard + 1)  # step 1
             least_seconds = sum(longest_first[count - jobs_in_fuller_shards : count])  # step 2
             bounds.append(least_seconds / fuller_shards)  # step 3
-    return max(bounds)
+    bound = max(bounds)
+    subset_sums = {0}
+    for each in seconds:
+        subset_sums |= {total + each for total in subset_sums if total < bound}
+    return min(total for total in subset_sums if total >= bound)
+
+
+@pytest.mark.parametrize("shards", [2, 3, 4])
+@pytest.mark.parametrize("seconds", [(5, 5, 5, 5, 5), (9, 7, 7, 4, 4, 2, 1), (340, 340, 273, 206, 206, 139, 139)])
+def test_lower_bound_does_not_exceed_the_best_split(seconds: Sequence[int], shards: int) -> None:
+    def longest_shard(assignment: Sequence[int]) -> int:
+        jobs = list(zip(seconds, assignment, strict=True))
+        return max(sum(each for each, assigned in jobs if assigned == shard) for shard in range(shards))
+
+    assert lower_bound(seconds, shards) <= min(map(longest_shard, product(range(shards), repeat=len(seconds))))
 
 
 @pytest.mark.parametrize("seconds", BATCHES.values(), ids=list(BATCHES))
