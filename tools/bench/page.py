@@ -68,7 +68,8 @@ FLOW_SUBJECT = "one scenario, against a shell script"
 # What a reader must know to interpret a table, by the table's name.
 METHODS = {
     "bench": "The [shell script](../tools/bench/flow.sh) runs the same 20 steps with only ssh, docker and cp. The "
-    "scenario also inspects the backups, probes a service from every node, checks the lab and writes the report.",
+    "scenario also waits until the deleted stack's containers have exited, inspects the backups, probes a service from "
+    "every node, checks the lab and writes the report.",
     "quickstart": "Its two labs compete for the cores. A restore that hits "
     "[libnetwork#1765](claims.md#libnetwork-1765) takes about a minute longer.",
     "overhead": "Three managers. The [script](../tools/bench/cold_backup/bare.sh) waits only until every node serves. "
