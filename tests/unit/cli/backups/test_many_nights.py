@@ -17,7 +17,7 @@ import pytest
 from fakes.logs.backup_builder import BackupBuilder, encode_member
 from fakes.logs.backup_files import STATE, save, tar
 from fakes.logs.log_builder import encode_message
-from swarmdrill._internal.backup.inspector import archives, old_archives
+from swarmdrill._internal.backup.inspector import archives, dated_paths, old_archives
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 
@@ -213,3 +213,16 @@ def test_old_failure_in_a_copy_without_times_is_skipped_only_if_its_path_dates_i
     actual, output = verify()
     assert actual == status, output
     assert archive_path(OLD_NIGHT, pattern) in output
+
+
+@pytest.mark.parametrize(
+    ("path", "is_before"),
+    [
+        ("m1-20260119.tar", True),
+        ("m1-2026-01-20.tar", False),
+        ("m1-1798500000.tar", False),  # Unix time in December 2026, although its digits sort first
+        ("m1.tar", False),
+    ],
+)
+def test_backups_of_two_managers_are_ordered_only_by_dates_of_one_format(path, is_before):
+    assert dated_paths.is_dated_before(path, "m2-2026-01-20.tar") is is_before
