@@ -90,6 +90,27 @@ def healthy():
     return load_recording("healthy-small-mtu-from-the-start").checkpoints[-1]
 
 
+@pytest.mark.parametrize(
+    ("running_count", "crash_count", "details"),
+    [
+        pytest.param(2, 0, "", id="all tasks run, and are only too young"),
+        pytest.param(1, 0, "; last task error: some error", id="a task is missing"),
+        pytest.param(2, 3, "; crashes: 3; last task error: some error", id="between crashes"),
+    ],
+)
+def test_unstable_service_shows_its_crashes_but_no_outdated_error(healthy, running_count, crash_count, details):
+    services = healthy.observation.services
+    young_tasks = [replace(task, seconds=1) for task in services["app_web"].running]
+    web = replace(
+        services["app_web"],
+        running=tuple(young_tasks[:running_count]),
+        crashed=(young_tasks[0],) * crash_count,
+        error="some error",
+    )
+    (failure,) = assess(healthy.baseline, replace(healthy.observation, services={**services, "app_web": web})).failures
+    assert failure.text == f"app_web has 0 of 2 stable tasks; missing on manager1, worker1{details}"
+
+
 @pytest.fixture
 def clock(fake_time, monkeypatch):
     """The simulated clock, which the wait for recovery reads too."""

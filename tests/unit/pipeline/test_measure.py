@@ -12,6 +12,7 @@ import pytest
 
 from fakes.cluster import cluster, machine
 from fakes.engine import FakeEngine
+from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.events import Span
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import load
@@ -40,13 +41,14 @@ def monitor_with(cluster=None, **series):
     return Monitor(cluster, client=None, probes=[], resolve_service=lambda _: (), mark_file=Path(), **series)
 
 
-def measure_recovery_costs(monitor, required_responses, phases=(), disaster_began=8):
+def measure_recovery_costs(monitor, required_responses, phases=(), disaster_began=8, problems=()):
     """Return the measurements (outages and RTO) of a drill whose backup ran from second 0 until `disaster_began`.
 
     `required_responses` has the number of nodes that must answer each probe, and `phases` the phases of the recovery.
+    `problems` names the phases that were unfinished at the end.
     """
     backup = SimpleNamespace(started_at=0, machine_backups={})
-    recovery = SimpleNamespace(began=disaster_began, spans=phases, problems={}, data_restored_at=0.0)
+    recovery = SimpleNamespace(began=disaster_began, spans=phases, problems=problems, data_restored_at=0.0)
     return measure.measure_costs(monitor, [backup], recovery, required_responses, disaster_began, restored_marks=())
 
 
@@ -120,6 +122,30 @@ def test_one_node_down_is_degraded_and_all_nodes_down_is_an_outage():
     )
     assert measured.services.longest == 5  # seconds with fewer than two nodes answering
     assert measured.service_outage.longest == 1  # seconds with none
+
+
+@pytest.mark.parametrize(
+    ("response_seconds", "outage", "is_target_missed"),
+    [pytest.param(1.5, 1.5, True, id="stalled"), pytest.param(0.1, 0, False, id="prompt")],
+)
+def test_degraded_time_includes_a_stall_in_which_no_request_failed(response_seconds, outage, is_target_missed):
+    samples = [Sample(at=0, error=""), Sample(at=2, error="", duration_seconds=response_seconds)]
+    measured = measure_recovery_costs(monitor_with(exec_samples={"web on a": samples}), required_responses={"web": 1})
+    assert measured.service_outage.total == measured.services.total == measured.services.longest == outage
+    assert measured.services.ended
+    assert any(measure.find_missed_targets(measured, Targets(service_outage=1))) is is_target_missed
+
+
+@pytest.mark.parametrize(
+    ("problems", "title"),
+    [((), "recovery after the restore"), (("users served",), "phases reached in the incomplete recovery")],
+)
+def test_phases_of_a_failed_recovery_are_not_titled_as_a_recovery_time(monkeypatch, problems, title):
+    """The probe passed at second 3. In the second case it failed again later."""
+    monkeypatch.setattr(trace, "emit_timing", emit_timing := Mock())
+    phases = [Span(message("users served"), began=0, ended=3)]
+    measure_recovery_costs(monitor_with(), {}, phases, problems=problems)
+    emit_timing.assert_called_once_with(title, phases)
 
 
 def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():

@@ -153,7 +153,10 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
         parts.append(message("missing on {machines:,}", machines=shortfall.missing_on))
     if quit_early:
         parts.append(message("a task exited 0 early; if it is a one-shot task, set judge.stable_for to its run time"))
-    if service.error:
+    if service.crashed:
+        parts.append(message("crashes: {count}", count=len(service.crashed)))
+    is_only_too_young = len(service.running) >= expected and not service.crashed  # any error is an earlier task's
+    if service.error and not is_only_too_young:
         parts.append(message("last task error: {error}", error=service.error))
     # Classify it: will Swarm start more tasks, and is the service down or only degraded?
     is_scaled_down = service.mode == "replicated" and service.wanted < expected

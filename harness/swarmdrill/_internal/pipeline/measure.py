@@ -39,10 +39,12 @@ def measure_costs(
     restored_marks: Collection[str],
 ) -> Costs:
     """Return the recovery time and point, the outages during the backups, and the size of the last backup."""
-    if recovery.spans:
-        trace.emit_timing(message("recovery after the restore"), recovery.spans)
     is_data_missing = math.isinf(recovery.data_restored_at)  # infinite until the data is back
     is_unfinished = is_data_missing or any(phase in _RTO_PHASES for phase in recovery.problems)  # unfinished phases
+    if recovery.spans and is_unfinished:
+        trace.emit_timing(message("phases reached in the incomplete recovery"), recovery.spans)
+    elif recovery.spans:
+        trace.emit_timing(message("recovery after the restore"), recovery.spans)
     rto = _measure_rto(monitor, recovery, required_responses)
     at_risk_count, lost_count, rpo = _measure_data_loss(monitor, backups[-1], disaster_started_at, restored_marks)
     node_backups = backups[-1].machine_backups.values()
@@ -51,8 +53,9 @@ def measure_costs(
     degraded = service_outage = None  # unknown without probes
     if required_responses:  # the drill has probes
         before_disaster = monitor.samples_until(disaster_started_at)
-        degraded = _measure_outage(combine_samples(before_disaster, required_responses), windows)
-        service_outage = _measure_service_outage(before_disaster, required_responses, windows)
+        outages = _find_service_outages(before_disaster, required_responses, windows)
+        degraded = _measure_outage(combine_samples(before_disaster, required_responses), windows, outages)
+        service_outage = _measure_service_outage(before_disaster, required_responses, outages)
     return Costs(
         rto=None if is_unfinished else rto,
         more_than=round(time.time() - recovery.began, 1) if is_unfinished else None,  # a lower bound for the RTO
@@ -103,10 +106,13 @@ def last_recovery_time(samples: Sequence[Sample]) -> float:
     return recovered_at
 
 
-def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Outage:
-    """Measure the total and the longest time for which the samples failed within the (start, end) windows."""
+def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period], known: Sequence[Period] = ()) -> Outage:
+    """Measure the total and the longest time for which the samples failed within the (start, end) windows.
+
+    The `known` outages count too. They include stalls, in which requests were answered late but none failed.
+    """
     periods = [period for since, until in windows for period in find_outages(samples, since, until)]
-    lengths = [end - began for began, end in periods]
+    lengths = [end - began for began, end in availability.merge_periods([*periods, *known])]
     last_passed_at = max((sample.at for sample in samples if sample.passed), default=-math.inf)
     has_ended = all(last_passed_at >= end for _, end in periods)  # a sample passed after every outage
     first_start, _ = windows[0]
@@ -117,11 +123,16 @@ def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Out
     return Outage(round(sum(lengths), 1), round(longest, 1), ended=has_ended, not_observed=round(unobserved, 1))
 
 
-def _measure_service_outage(samples: Samples, probes: Collection[str], windows: Sequence[Period]) -> Outage:
-    """Measure the periods within the windows in which no node answered one of the probes."""
+def _find_service_outages(samples: Samples, probes: Collection[str], windows: Sequence[Period]) -> list[Period]:
+    """Return the periods within the windows in which no node answered one of the probes. They may overlap."""
     periods: list[Period] = []
     for probe, (since, until) in product(probes, windows):
         periods += availability.service_outages(samples, probe, since, until)
+    return periods
+
+
+def _measure_service_outage(samples: Samples, probes: Collection[str], periods: Sequence[Period]) -> Outage:
+    """Measure the total and the longest time of the probes' outage `periods`."""
     total = sum(end - began for began, end in availability.merge_periods(periods))
     longest = max((end - began for began, end in periods), default=0.0)
     any_node_samples = combine_samples(samples, required_responses=dict.fromkeys(probes, 1))  # one answer is enough

@@ -163,6 +163,16 @@ def test_skipped_disasters_are_shown_with_the_verdict() -> None:
     assert "drilled)" not in page.render_badge(certificate(days_old=0))
 
 
+@pytest.mark.parametrize(("services_ran_after", "remark"), [(86.6, " (but 86.6 s until all services ran)"), (14, "")])
+def test_recovery_time_names_services_that_came_back_long_after_the_probes(services_ran_after, remark) -> None:
+    signed = certificate(days_old=0, disasters=ONLY_STACK_REMOVED)
+    phases = (StoredPhase("users served", 0, 12.5), StoredPhase("services run", 12.5, services_ran_after))
+    signed = replace(signed, disasters=(replace(signed.disasters[0], phases=phases),))
+    line = f"recovery time: 12.5 s after stack-removed{remark}"
+    assert f"{line}\n" in output.format_certificate(signed, Path())
+    assert f"{line}<" in page.render(signed)
+
+
 def test_summary_shows_the_success_rate_and_median_recovery_time() -> None:
     single_trial = certificate(days_old=0).disasters[0]
     costs = tuple(Costs(rto=seconds) for seconds in (10.0, 12.0, 31.0))

@@ -14,6 +14,7 @@ VERDICT_LABELS = {
     DrillVerdict.DOES_NOT: message("✗ does not restore"),
     DrillVerdict.UNKNOWN: message("? unknown"),
 }
+_NOTABLE_DELAY_SECONDS = 5  # Docker's default restart delay; an unprobed task is often that much later
 
 
 def qualify_verdict(verdict: str, unproven: Sequence[str]) -> str:
@@ -87,8 +88,18 @@ def step_errors_heading(errors: StepErrors) -> Message:
 def describe_recovery_times(certificate: Certificate) -> Iterator[Message]:
     """Yield a single line that lists each restored disaster's recovery time; for trials, a median and a range."""
     restored = (each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES)
-    if times := [_describe_recovery_time(each) for each in restored]:
+    if times := [_append_late_services(_describe_recovery_time(each), each) for each in restored]:
         yield message("recovery time: {times:,}", times=times)
+
+
+def _append_late_services(recovery_time: Message, result: DisasterResult) -> Message:
+    """Say so if services ran only well after the probes had passed, because the recovery time leaves them out."""
+    trial_phases = [each.phases for each in result.each_trial] or [result.phases]  # older certificates have one trial's
+    ran_after = [phase.ended for phases in trial_phases for phase in phases if phase.name == "services run"]
+    rtos = [each.rto for each in result.measured if each.rto is not None]
+    if not ran_after or not rtos or max(ran_after) <= max(rtos) + _NOTABLE_DELAY_SECONDS:
+        return recovery_time
+    return message("{time} (but {seconds:.1f} s until all services ran)", time=recovery_time, seconds=max(ran_after))
 
 
 def _describe_recovery_time(result: DisasterResult) -> Message:
