@@ -128,7 +128,8 @@ def _summarize_draft(drill: Drill, draft: Draft) -> Iterator[Message]:
 def _next_steps(procedure: Procedure, existing_files: list[str], *, had_gitignore: bool) -> Iterator[Message]:
     if len(existing_files) < len(procedure.files):  # at least one file was written
         yield message(
-            "Wrote a backup procedure for production to {directory}/. Its settings are in {file}.",
+            "Wrote a cold backup for a maintenance window to {directory}/. It stops every service while it copies. "
+            "Its settings are in {file}.",
             directory=DIRECTORY,
             file=SETTINGS_FILE,
         )
