@@ -32,8 +32,8 @@ $(foreach name,$(filter $(SETTINGS),$(GIVEN)),$(if $(strip $(value $(name))),$(e
 .PHONY: help
 help:  ## list the targets
 	@echo 'make TARGET [ENGINE=] [PROVIDER=] [KEEP=] [N=] ... [ARGS="-k quorum"], and what `swarmdrill drill --help` lists'
-	@sed -nE 's/^([a-z]+):[^#]*## (.*)/\1\t\2/p' $(MAKEFILE_LIST) | while IFS=$$'\t' read -r target text; do \
-	  printf '  %-10s %s\n' "$$target" "$$text"; done
+	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/\1\t\2/p' $(MAKEFILE_LIST) | while IFS=$$'\t' read -r target text; do \
+	  printf '  %-12s %s\n' "$$target" "$$text"; done
 
 .PHONY: setup
 setup:  ## install missing requirements; safe to repeat
@@ -59,14 +59,23 @@ drill-vm: setup  ## run the full flow and the restore of one manager on virtual 
 check: setup  ## lint, types and unit tests: the quick check between commits
 	@$(TOX_PARALLEL) -e lint,types,unit
 
-# One tox call continues after a failure, so a single run shows every problem.
+# $(call run_suites,ENVIRONMENTS,JUNIT FILES) ends with one total. tox continues after a failure, so a single run shows
+# every problem.
+run_suites = since=$$(date +%s); status=0; $(TOX_PARALLEL) -e $(1) || status=$$?; \
+  .venv/bin/python .ci/count --since=$$since reports/junit $(2) && exit $$status
+TEST := lint,types,unit,core
+INTEGRATION := images,sessions,package,programs,lab,judge,chosen
+
+.PHONY: test integration
+test integration: export SWARMDRILL_PROVIDER := docker
+test integration: export SWARMDRILL_N := $(or $(strip $(N)),2)
+test: setup  ## lint, types, the unit tests, and on real labs the full flow and the restore of one manager
+	@$(call run_suites,$(TEST),unit core)
+
 # `judge` and `chosen` run side by side, with two labs each: alone, `judge` would end with minutes of a single small lab.
-.PHONY: test
-test: export SWARMDRILL_PROVIDER := docker
-test: export SWARMDRILL_N := $(or $(strip $(N)),2)
-test: export JUDGE_WORKERS := 2
-test: setup  ## everything that is checked before a change lands: lint, types, tests, some scenarios
-	@$(TOX_PARALLEL) -e lint,types,images,unit,sessions,package,programs,lab,judge,chosen
+integration: export JUDGE_WORKERS := 2
+integration: setup  ## the other suites that a change must pass: processes, the package, labs and verdicts
+	@$(call run_suites,$(INTEGRATION),sessions package programs lab judge scenarios)
 
 .PHONY: lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue
 lint: setup  ## check style and format with ruff

@@ -1,4 +1,4 @@
-"""Build the images that the lab tests of `make test` need: `python tests/build_images.py`.
+"""Build the images that the lab tests of `make integration` need: `python tests/build_images.py`.
 
 A test would build a missing image itself, but builds run one at a time, so the other tests would wait for it.
 

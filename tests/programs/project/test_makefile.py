@@ -16,7 +16,8 @@ from swarmdrill._internal.base.settings import OPTIONS
 
 # The call that most targets make first.
 SETUP_CALL = "python -m swarmdrill._internal.host.setup"
-ALL_SUITES = "lint,types,images,unit,sessions,package,programs,lab,judge,chosen"
+TEST_SUITES = "lint,types,unit,core"
+INTEGRATION_SUITES = "images,sessions,package,programs,lab,judge,chosen"
 # The fake tools append a line to the file $CALLS, and fail if their command is in the comma-separated list $FAIL.
 # A setting is a make variable such as N=2 (the number of clusters), which the Makefile exports as SWARMDRILL_N=2.
 # The fake tox logs "tox ENVIRONMENTS ARGUMENTS SETTINGS". Without arguments, two spaces precede the settings.
@@ -28,6 +29,7 @@ case ,$FAIL, in *,$env,*) exit 7;; esac
 """
 # The fake Python's commands are "setup" (SETUP_CALL) and "remove" (`-m fresh --remove`, a part of `make clean`).
 PYTHON = """#!/bin/sh
+[ "$1" != .ci/count ] || exec python3 "$@"
 echo "python $*" >> "$CALLS"
 case ",$FAIL, $*" in *,setup,*setup | *,remove,*--remove) exit 2;; esac
 """
@@ -76,7 +78,7 @@ def test_make_alone_lists_every_target(checkout: Path) -> None:
     status, calls, output = run(checkout, "make")
     assert (status, calls) == (0, [])
     targets = {line.split()[0] for line in output.splitlines()[1:]}
-    assert {"help", "setup", "drill", "test", "scenarios", "report", "claims", "clean", "lock"} <= targets
+    assert {"help", "setup", "drill", "drill-vm", "test", "scenarios", "report", "claims", "clean", "lock"} <= targets
 
 
 def test_a_drill_sets_up_and_runs_the_scenarios(checkout: Path) -> None:
@@ -164,10 +166,27 @@ def test_make_drill_fails_if_setup_or_scenarios_fail(checkout: Path, fail: str, 
     assert result.calls == called
 
 
-def test_make_test_always_uses_containers(checkout: Path) -> None:
-    status, calls, _ = run(checkout, "make", "test", SWARMDRILL_PROVIDER="libvirt")
-    assert status == 0
-    assert calls[-1] == f"tox {ALL_SUITES}  SWARMDRILL_N=2 SWARMDRILL_PROVIDER=docker"
+@pytest.mark.parametrize(("target", "suites"), [("test", TEST_SUITES), ("integration", INTEGRATION_SUITES)])
+def test_the_suites_always_use_containers(checkout: Path, target: str, suites: str) -> None:
+    calls = run(checkout, "make", target, SWARMDRILL_PROVIDER="libvirt").calls
+    assert calls == [SETUP_CALL, f"tox {suites}  SWARMDRILL_N=2 SWARMDRILL_PROVIDER=docker"]
+
+
+@pytest.mark.parametrize(
+    ("suites", "tox_status", "total", "passes"),
+    [("unit core", 0, 2, True), ("unit core", 1, 2, False), ("unit", 0, 1, False)],
+    ids=["all pass", "lint fails", "a suite wrote nothing"],
+)
+def test_make_test_ends_with_the_total_of_this_run(checkout, suites, tox_status, total, passes):
+    (checkout / "reports/junit").mkdir(parents=True)
+    for earlier in ("core.xml", "lab.xml"):
+        (checkout / "reports/junit" / earlier).write_text(PASSING_JUNIT)
+        os.utime(checkout / "reports/junit" / earlier, (1, 1))
+    results = f"for s in {suites}; do echo '{PASSING_JUNIT}' > reports/junit/$s.xml; done"
+    (checkout / ".venv/bin/tox").write_text(f"{TOX}{results}\nexit {tox_status}\n")
+    status, _, output = run(checkout, "make", "test")
+    assert (status == 0) is passes
+    assert output.splitlines()[-1 if passes else -2] == f"{total} passed, 0 failed"
 
 
 def test_only_judge_and_chosen_run_beside_another_suite_with_labs() -> None:
@@ -182,7 +201,7 @@ def test_only_judge_and_chosen_run_beside_another_suite_with_labs() -> None:
         direct = re.findall(r"\w+", tox[f"testenv:{suite}"].get("depends", ""))
         return set(direct).union(*map(predecessors, direct))
 
-    before_labs = set(ALL_SUITES.split(",")) - {"lab", "judge", "chosen"}
+    before_labs = set(f"lint,types,unit,{INTEGRATION_SUITES}".split(",")) - {"lab", "judge", "chosen"}
     assert predecessors("lab") == before_labs
     assert predecessors("judge") == predecessors("chosen") == before_labs | {"lab"}
 
@@ -242,9 +261,9 @@ def run_ci(checkout: Path, after_tox: str = "", **variables: str) -> Result:
     return run(checkout, "sh", "-c", "CI_PID=$$ exec bash .ci/run", TMPDIR=str(checkout / "tmp"), **variables)
 
 
-@pytest.mark.parametrize("fail", ["", ALL_SUITES, "fresh", "setup", "remove", "clean"])
+@pytest.mark.parametrize("fail", ["", TEST_SUITES, INTEGRATION_SUITES, "fresh", "setup", "remove", "clean"])
 def test_ci_always_cleans_up_and_ends_with_the_number_of_passed_tests(checkout: Path, fail: str) -> None:
-    """.ci/run makes the stages `setup`, `test` (ALL_SUITES), `fresh` and `clean`. Each case fails one call, or none."""
+    """.ci/run makes the stages `setup`, `test`, `integration`, `fresh` and `clean`. Each case fails at most one."""
     status, calls, output = run_ci(checkout, FAIL=fail)
     should_pass = fail == ""
     assert (status == 0) is should_pass, output
@@ -254,7 +273,9 @@ def test_ci_always_cleans_up_and_ends_with_the_number_of_passed_tests(checkout: 
         assert tox_environments == []
         assert output.splitlines()[-1] == "0 passed, 0 failed"
     else:
-        assert tox_environments == [ALL_SUITES, "fresh"], "a failed stage must not skip the next one"
+        assert tox_environments == [TEST_SUITES, INTEGRATION_SUITES, "fresh"], (
+            "a failed stage must not skip the next one"
+        )
         assert output.splitlines()[-1] == f"{len(REQUIRED_SUITES)} passed, 0 failed"
     # .ci/run works in a clone below $TMPDIR. It keeps the clone only if the cleanup failed and must be repeated.
     is_clone_left = any((checkout / "tmp").iterdir())
@@ -265,13 +286,14 @@ def test_ci_runs_in_a_path_with_a_space_and_reports_durations(checkout: Path) ->
     status, _, output = run_ci(checkout, after_tox="pwd -P > reports/where")
     assert status == 0
     assert " " in Path((checkout / "reports" / "where").read_text(encoding="utf-8")).name
-    assert re.findall(r"^make (\w+): \d+ s, ok$", output, re.MULTILINE) == ["setup", "test", "fresh", "clean"]
+    stages = re.findall(r"^make (\w+): \d+ s, ok$", output, re.MULTILINE)
+    assert stages == ["setup", "test", "integration", "fresh", "clean"]
     assert "suite lab (9000 s): 1 passed, 0 failed" in output
 
 
 def test_ci_fails_when_a_suite_ran_nothing(checkout: Path) -> None:
     status, _, output = run_ci(checkout, after_tox="rm reports/junit/lab.xml")
-    assert status == 1
+    assert status == 2  # from `make integration`
     assert output.splitlines()[-2:] == ["suite lab ran no test", f"{len(REQUIRED_SUITES) - 1} passed, 0 failed"]
 
 

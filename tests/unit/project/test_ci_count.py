@@ -88,9 +88,9 @@ def test_a_required_suite_that_ran_nothing_is_a_failure(tmp_path: Path, cases: t
 
 
 def junit_suites_of_make_test() -> set[str]:
-    """Return the names of the JUnit files that the tox environments of `make test` write."""
+    """Return the names of the JUnit files that the tox environments of `make test` and `make integration` write."""
     tox, makefile = ((ROOT / name).read_text(encoding="utf-8") for name in ("tox.ini", "Makefile"))
-    (environments,) = re.findall(r"^test: setup.*\n\t@\$\(TOX\w*\) -e (\S+)", makefile, re.M)
+    environments = ",".join(re.findall(r"^(?:TEST|INTEGRATION) := (\S+)", makefile, re.M))
     suites = set()
     for environment in environments.split(","):
         (section,) = re.findall(rf"^\[testenv:{environment}\]\n(.*?)(?=^\[)", tox, re.M | re.S)
