@@ -1,0 +1,1 @@
+"""Read the databases of a drill, and write to them while it runs."""

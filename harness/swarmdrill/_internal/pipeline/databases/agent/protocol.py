@@ -1,0 +1,137 @@
+"""Define what the harness asks of the agent, and its replies.
+
+`python3 -m agent COMMAND` reads one JSON request from stdin. A problem with a database is part of the reply, so any
+exit status but 0 is a failure of the agent. No reply holds a row, a key's name or a password.
+
+    detect  DetectRequest -> a list of Detected
+    read    ReadRequest   -> the ROW records of each table, in the order of `Reading.tables`; a newline; a Reading
+    write   WriteRequest  -> a WriteEvent on each line, until SIGTERM
+    watch   Target        -> the line `ready`, and after SIGTERM a CopyReport
+"""
+
+from __future__ import annotations
+
+import struct
+from dataclasses import dataclass, field
+
+# A row or key: the hash of its primary key (of the whole row if there is none), the hash of the whole row, and the Unix
+# time at which it expires, or 0. Hashes are the same on every node and in every version of Python.
+ROW = struct.Struct("<QQQ")
+WRITER_NAME = "swarmdrill_writes"
+# The names sort first and last, so that a dump without a snapshot reads them as far apart as possible.
+WRITER_TABLES = (f"a_{WRITER_NAME}", f"z_{WRITER_NAME}")
+
+
+@dataclass
+class Account:
+    """A login from drill.yaml. The adapter finds whatever is left empty."""
+
+    user: str = ""
+    password: str = field(default="", repr=False)
+    password_file: str = ""  # a path in the container
+
+
+@dataclass
+class Target:
+    """One copy of a database."""
+
+    container: str
+    engine: str  # as detected
+    sqlite: str = ""  # the file's path in the container
+    database: str = ""  # the application's database, if drill.yaml names it
+    application: Account = field(default_factory=Account)
+    admin: Account = field(default_factory=Account)
+    ignore: list[str] = field(default_factory=list)  # patterns of databases, tables, other objects or keys to leave out
+    # What the first Reading chose, such as the accounts and the application's database. Later requests return it, so
+    # that a lost account is noticed instead of being replaced by another.
+    choices: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass
+class DetectRequest:
+    containers: dict[str, list[str]]  # by container id: its directories to search for SQLite files
+
+
+@dataclass
+class Detected:
+    container: str
+    engine: str  # postgresql, mysql, redis, mongodb or sqlite
+    sqlite: str = ""
+
+
+@dataclass
+class ReadRequest:
+    """A read changes nothing in the database unless `try_write` is set, and leaves nothing behind even then."""
+
+    target: Target
+    contents: bool = False  # fill in `objects`, `tables` and `counters_behind`, and print the rows
+    counts_only: bool = False  # with `contents`: count the rows, without hashing or printing them
+    integrity: bool = False  # run the engine's own check
+    try_login: bool = False  # with the application's account
+    try_write: bool = False  # likewise
+
+
+@dataclass
+class Table:
+    """A table, a collection, or one of Redis's numbered databases."""
+
+    name: str  # with its kind, as in `Reading.objects`: "table shop.orders"
+    rows: int
+    digest: str = ""  # of all rows, in any order
+    # The most rows that were updated or deleted, by the server's own statistics; None if it has none for this table.
+    rewrites: int | None = None
+
+
+@dataclass
+class Reading:
+    """A database at one moment. The writer's tables appear only in `writes`."""
+
+    # Why it could not be read: `unavailable` (not started, or still recovering), `denied` (no account logs in),
+    # `missing` (no such SQLite file) or `unsupported` (no client, a timeout, or anything else that is no damage).
+    problem: str = ""
+    detail: str = ""
+    choices: dict[str, str] = field(default_factory=dict)
+    directory: str = ""  # where it keeps its data, in the container
+    files: list[str] = field(default_factory=list)  # its own files and directories: fnmatch patterns of container paths
+    replica: bool = False  # it is read-only by design
+    transactions: bool = False  # the writer commits to both of its tables at once
+    lag: float = 0.0  # the seconds by which its configured persistence may trail its writes
+    objects: dict[str, str] = field(default_factory=dict)  # the digest of each definition, by names like "role shop"
+    tables: list[Table] = field(default_factory=list)
+    counters_behind: list[str] = field(default_factory=list)  # those whose next value is not above their rows
+    # For each of the WRITER_TABLES that exists, read in one snapshot: its numbers, as sorted [first, last] ranges.
+    writes: list[list[list[int]]] = field(default_factory=list)
+    corrupt: list[str] = field(default_factory=list)  # the objects that fail the engine's check, or are unreadable
+    unusable: str = ""  # why the application's account could not log in or write
+    # What was requested but could not be checked, and why. A key is `integrity`, `usable`, `accounts` or an object.
+    skipped: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass
+class WriteRequest:
+    """The writer follows the task of `service` that mounts `source` or, without one, the task in `slot`."""
+
+    target: Target
+    service: str
+    source: str  # a volume's name or a bind mount's path
+    slot: str
+    first: int  # the first number. None is ever used twice, even if its answer was lost.
+    create: bool = True  # create the tables at the start, if they are missing. A reconnection never does.
+
+
+@dataclass
+class WriteEvent:
+    """An acknowledged write or, with `refused`, the reason why the writer could not start and has ended."""
+
+    number: int = 0
+    at: float = 0.0  # Unix time
+    refused: str = ""
+
+
+@dataclass
+class CopyReport:
+    """Whether a program copied the database's files while they could be written, outside the engine's backup modes."""
+
+    copied_by: str = ""  # the program's name
+    written: bool = False  # the files were in fact modified while the watch lasted
+    skipped: str = ""  # why the files could not be watched
