@@ -20,6 +20,7 @@ from functools import partial
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, join_messages, message
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.judge.attribution import DockerFailure, LabHealth, MachineHealth
 from swarmdrill._internal.judge.checks import (
     assess,
@@ -110,7 +111,7 @@ class Judge:
         """Wait until every service runs, and add a failure to `reasons` if one does not."""
         all_services_run = self._recovery.run()
         if not all_services_run:
-            problem = self._recovery.problems["services run"]  # keyed by the phase that `run` waits for
+            problem = self._recovery.problems[Milestone.SERVICES_RUN]  # keyed by the phase that `run` waits for
             self.reasons.append(Reason(Cause.NOT_SERVING, problem))
 
     def _check_canaries(self, probe_service: ProbeService) -> None:

@@ -8,7 +8,8 @@ from functools import partial
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.events import Span
-from swarmdrill._internal.base.messages import Message, join_messages, message, summarize_error
+from swarmdrill._internal.base.messages import Message, as_message, join_messages, message, summarize_error
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
@@ -65,13 +66,17 @@ class WayBack:
         """Wait until a manager names a leader. Give up if no engine is in a swarm."""
         leader_poll = _LeaderPoll(self.cluster)
         what = message("a manager reports a leader")
-        return self.reach(message("leader"), lambda: self.cluster.wait(what, leader_poll, seconds=ELECTION_SECONDS))
+        return self.reach(
+            as_message(Milestone.LEADER), lambda: self.cluster.wait(what, leader_poll, seconds=ELECTION_SECONDS)
+        )
 
     def complete(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> bool:
         """Wait until all nodes are ready: the callback `problems` finds nothing wrong in a manager's node list."""
         nodes_ready = partial(self._poll_nodes_ready, problems)
         what = message("every machine is a member, and ready")
-        return self.reach(message("nodes ready"), lambda: self.cluster.wait(what, nodes_ready, seconds=READY_SECONDS))
+        return self.reach(
+            as_message(Milestone.NODES_READY), lambda: self.cluster.wait(what, nodes_ready, seconds=READY_SECONDS)
+        )
 
     def _poll_nodes_ready(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> Answer[None]:
         """Poll for a node list without problems. Give up if no engine is still joining."""
@@ -101,14 +106,16 @@ class WayBack:
         seconds = LOST_SECONDS if lost else SERVED_SECONDS
         what = message("users are served")
         poll = partial(self._poll_probes, expected)
-        return self.reach(message("users served"), lambda: self.cluster.wait(what, poll, seconds=seconds))
+        return self.reach(as_message(Milestone.PROBES_PASS), lambda: self.cluster.wait(what, poll, seconds=seconds))
 
     def run(self) -> bool:
         """Wait until every service runs, including those without a probe."""
         cluster = led_first(self.cluster)
         what = message("every service runs")
         poll = partial(none_idle, cluster)  # an idle service is one that should run but does not
-        return self.reach(message("services run"), lambda: self.cluster.wait(what, poll, seconds=SERVED_SECONDS))
+        return self.reach(
+            as_message(Milestone.SERVICES_RUN), lambda: self.cluster.wait(what, poll, seconds=SERVED_SECONDS)
+        )
 
     def _poll_probes(self, expected: Mapping[str, int]) -> Answer[None]:
         return poll_probes(self.pulse.fresh_samples(), expected)
@@ -125,7 +132,7 @@ class WayBack:
             probed.wait_dns_exact(active_machines)
 
         with trace.step("find every task by name"):
-            return self.reach(message("discovery whole"), wait)
+            return self.reach(as_message(Milestone.DISCOVERY_WORKS), wait)
 
 
 @dataclass

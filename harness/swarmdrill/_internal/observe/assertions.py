@@ -28,6 +28,21 @@ VerdictError = TypeVar("VerdictError", ClaimUnexpectedlyHeld, ClaimRefuted)
 _OUTCOME_BY_HOLDS = {True: Outcome.HELD, False: Outcome.REFUTED, None: Outcome.UNKNOWN}
 
 
+def _describe_unexpected_outcome(claims: Sequence[str], outcome: Outcome, evidence: messages.Argument) -> Message:
+    return message("{claims:,} {outcome}. {evidence}", claims=claims, outcome=outcome, evidence=evidence)
+
+
+def _describe_unmet_condition(claims: Sequence[str], expected: Message, problem: messages.Argument) -> Message:
+    return message(
+        "{claims:,} refuted. Expected: {expected}. {problem}", claims=claims, expected=expected, problem=problem
+    )
+
+
+# The keys of the two messages that fail a scenario, for reports that reword them.
+UNEXPECTED_OUTCOME_KEY = _describe_unexpected_outcome((), Outcome.HELD, NO_MESSAGE).key
+UNMET_CONDITION_KEY = _describe_unmet_condition((), NO_MESSAGE, NO_MESSAGE).key
+
+
 def _no_message(*_: object) -> Message:
     return NO_MESSAGE
 
@@ -145,7 +160,7 @@ def _give_verdict(claims: tuple[str, ...], expected: Message, observed: Message,
     mismatched_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
     if not mismatched_claims:  # for each claim, the registry lists this outcome or allows both (VARIED)
         return
-    text = message("{claims:,} {outcome}. {evidence}", claims=mismatched_claims, outcome=outcome, evidence=evidence)
+    text = _describe_unexpected_outcome(mismatched_claims, outcome, evidence)
     if outcome is Outcome.REFUTED:
         raise _record_unexpected_verdict(ClaimRefuted(text))
     error = _record_unexpected_verdict(ClaimUnexpectedlyHeld(text))
@@ -291,7 +306,5 @@ def _record_refutation(claims: tuple[str, ...], expected: Message, problem: Exce
     _record_verdict(claims, expected, observed, Outcome.REFUTED)
     text = message("Expected: {expected}. {problem}", expected=expected, problem=problem)
     if claims:
-        text = message(
-            "{claims:,} refuted. Expected: {expected}. {problem}", claims=claims, expected=expected, problem=problem
-        )
+        text = _describe_unmet_condition(claims, expected, problem)
     return _record_unexpected_verdict(ClaimRefuted(text))

@@ -13,7 +13,8 @@ from itertools import pairwise, product
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.events import Span
-from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.messages import Message, as_message, message
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.measurements import measurements_by_target
@@ -27,7 +28,7 @@ from swarmdrill._internal.pipeline.request.drill_file import Targets
 
 # The recovery has no RTO unless these phases end: a leader is elected, the probes pass, and the services run. Other
 # unfinished phases are reported as findings instead.
-_RTO_PHASES = {"leader", "users served", "services run"}
+_RTO_PHASES = {Milestone.LEADER, Milestone.PROBES_PASS, Milestone.SERVICES_RUN}
 
 
 def measure_costs(
@@ -71,7 +72,7 @@ def measure_costs(
 
 def _measure_rto(monitor: Monitor, recovery: RecoveryTimes, required_responses: Mapping[str, int]) -> float | None:
     """Return the seconds until both service and data were back, or None if neither probes nor tasks can show it."""
-    services_ran_at = next((span.ended for span in recovery.spans if span.what == "services run"), None)
+    services_ran_at = next((span.ended for span in recovery.spans if span.what == Milestone.SERVICES_RUN), None)
     if not required_responses and services_ran_at is None:
         return None
     probe_samples = combine_samples(monitor.samples(), required_responses) if required_responses else []
@@ -177,21 +178,21 @@ def time_recovery_phases(
     """
     # Readiness is sampled only while there is a leader, so a failed leader poll counts as "not ready".
     leaderless = (each for each in monitor.management_samples if not each.passed)
-    samples_by_phase = {
-        "leader": monitor.management_samples,
-        "nodes ready": sorted([*monitor.readiness_samples, *leaderless], key=lambda each: each.at),
-        "users served": combine_samples(monitor.samples(), required_responses) if required_responses else [],
+    samples_by_phase: dict[str, Sequence[Sample]] = {
+        Milestone.LEADER: monitor.management_samples,
+        Milestone.NODES_READY: sorted([*monitor.readiness_samples, *leaderless], key=lambda each: each.at),
+        Milestone.PROBES_PASS: combine_samples(monitor.samples(), required_responses) if required_responses else [],
     }
     end_by_phase = {}
     for span in confirmed_phases:
-        if span.what == "services run":
+        if span.what == Milestone.SERVICES_RUN:
             end_by_phase[span.what] = _find_tasks_running_time(monitor.task_samples, started_at, span.ended)
         else:
             end_by_phase[span.what] = _find_phase_end(span, samples_by_phase.get(span.what, ()), started_at)
     # Nodes cannot be ready before there is a leader, although one response can show both.
-    ready_phase = message("nodes ready")  # a message equals its English text
+    ready_phase = as_message(Milestone.NODES_READY)
     if ready_phase in end_by_phase:
-        leader_elected_at = end_by_phase.get(message("leader"), started_at)
+        leader_elected_at = end_by_phase.get(as_message(Milestone.LEADER), started_at)
         end_by_phase[ready_phase] = max(end_by_phase[ready_phase], leader_elected_at)
     phases: list[Span] = []  # each begins when the previous one ends
     for name in sorted(end_by_phase, key=lambda name: end_by_phase[name]):
@@ -202,7 +203,7 @@ def time_recovery_phases(
 def _find_phase_end(confirmed: Span, all_samples: Sequence[Sample], started_at: float) -> float:
     """Return when a phase's samples began to pass for good, or the confirmed end if they do not end with a pass."""
     samples = [each for each in all_samples if each.at >= started_at and each.was_observed]
-    if confirmed.what != "users served":  # for probes, a later failure is real and delays the phase's end
+    if confirmed.what != Milestone.PROBES_PASS:  # for probes, a later failure is real and delays the phase's end
         # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
         samples = [each for each in samples if each.at <= confirmed.ended]
     return last_recovery_time(samples) if samples and samples[-1].passed else confirmed.ended

@@ -6,17 +6,18 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from swarmdrill._internal.base.events import Span
-from swarmdrill._internal.base.messages import Message, join_messages, message
+from swarmdrill._internal.base.messages import Message, as_message, join_messages
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.judge import checks
 from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.observation import Baseline, Observation
 
-_CHECKS_BY_PHASE: Mapping[Message, Sequence[checks.Check]] = {
-    message("leader"): (checks.check_leader,),
-    message("nodes ready"): (checks.check_engines, checks.check_nodes),
-    message("services run"): (checks.check_services,),
-    message("users served"): (checks.check_probes,),
-    message("discovery whole"): (checks.check_discovery,),
+_CHECKS_BY_PHASE: Mapping[Milestone, Sequence[checks.Check]] = {
+    Milestone.LEADER: (checks.check_leader,),
+    Milestone.NODES_READY: (checks.check_engines, checks.check_nodes),
+    Milestone.SERVICES_RUN: (checks.check_services,),
+    Milestone.PROBES_PASS: (checks.check_probes,),
+    Milestone.DISCOVERY_WORKS: (checks.check_discovery,),
 }
 
 
@@ -54,7 +55,7 @@ class RecoveryTimes:
                 self.problems[str(name)] = join_messages(problems)
             elif all(span.what != name for span in self.spans):  # the phase has just finished
                 began = self.spans[-1].ended if self.spans else self.began
-                self.spans.append(Span(name, began, ended=time.time()))
+                self.spans.append(Span(as_message(name), began, ended=time.time()))
 
     def _record_data_restore(self, baseline: Baseline, observation: Observation) -> None:
         has_read_data = observation.data is not None

@@ -13,6 +13,7 @@ from swarmdrill._internal.backup.layout import SWARM_DIR
 from swarmdrill._internal.backup.manifest import CopyFinding, CopyKind
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.phases import numbered_step_title
 from swarmdrill._internal.lab.swarm import files
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
@@ -53,7 +54,7 @@ def numbered_step(number: str, machines: Sequence[Machine] = ()) -> AbstractCont
     who, what = STEPS[number]
     if machines:
         who = message("{machines:,} only", machines=machines)
-    return trace.phase("{number:>2} {who}: {what}", number=number, who=who, what=what)
+    return trace.titled_step(numbered_step_title(number, who, what), is_phase=True)
 
 
 class DocumentProcedure:

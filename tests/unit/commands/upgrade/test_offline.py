@@ -16,6 +16,7 @@ import pytest
 from fakes import ROOT
 from fakes.logs.backup_builder import UNLOCK_KEY, BackupBuilder
 from swarmdrill._internal.base.locations import STATE_VARIABLE
+from swarmdrill._internal.base.text import display_width
 from swarmdrill._internal.cli import main
 
 CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
@@ -310,3 +311,11 @@ def test_the_command_does_not_import_the_lab():
         "import sys, swarmdrill._internal.cli.upgrades.upgrade; sys.exit(bool({'pytest', 'pydantic'} & {*sys.modules}))"
     )
     assert subprocess.run([sys.executable, "-c", code]).returncode == 0
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_advice_fits_the_terminal(upgrade, monkeypatch, language):
+    monkeypatch.setenv("COLUMNS", "80")
+    lines = upgrade(f"--to=29.0.0 --stack=old.yaml --lang={language}").output.splitlines()
+    advice = [line for line in lines if line.startswith("  ") and "https://" not in line]
+    assert 70 < max(map(display_width, advice)) <= 80

@@ -38,6 +38,15 @@ class Finding:
     means: str
 
 
+class MissingPart(Finding):
+    """A finding that the copy lacks an essential file or log entry. It is stored like any other finding."""
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Finding) and vars(self) == vars(other)  # so it equals its stored form
+
+    __hash__ = Finding.__hash__
+
+
 def is_hot_copy(files: StateFiles) -> bool:
     """Whether the copy is of a running or crashed engine. A clean stop removes the preallocated .tmp WAL segment."""
     return any(name.endswith(".tmp") for name in files.files_in(WAL))
@@ -78,7 +87,7 @@ def _check_missing_files(files: StateFiles) -> Iterator[Finding]:
         (identity.SETTINGS_FILE, message("Docker would start outside any swarm")),
     ):
         if path not in files.contents:
-            yield Finding(Weight.FATAL, message("{path} is missing", path=path), effect)
+            yield MissingPart(Weight.FATAL, message("{path} is missing", path=path), effect)
 
 
 def _check_damaged_files(files: StateFiles) -> Iterator[Finding]:
@@ -159,7 +168,7 @@ def check_log_end(files: StateFiles, log: RaftLog) -> Iterator[Finding]:
     """Yield a finding if the log's end is truncated or torn (half written). An intact last segment ends in zeros."""
     last_segment = files.segments[-1]
     if not has_all_records(last_segment.content):
-        yield Finding(
+        yield MissingPart(
             Weight.FATAL,
             message("{file} is truncated, so the log is incomplete", file=last_segment.name),
             message("later entries are lost, and some Docker versions refuse to start"),

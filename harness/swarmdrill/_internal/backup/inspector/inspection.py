@@ -7,7 +7,7 @@ from datetime import datetime
 
 from swarmdrill._internal.backup.inspector import findings, identity
 from swarmdrill._internal.backup.inspector.dependencies import Dependency, list_dependencies
-from swarmdrill._internal.backup.inspector.findings import Finding, Weight
+from swarmdrill._internal.backup.inspector.findings import Finding, MissingPart, Weight
 from swarmdrill._internal.backup.inspector.identity import Identity
 from swarmdrill._internal.backup.inspector.keys import DecryptionFailed, InvalidUnlockKey, Keyring, read_keys
 from swarmdrill._internal.backup.inspector.objects import ObjectKind
@@ -164,6 +164,9 @@ class _Inspector:
         self.snapshots, self._damaged_snapshots = parse_snapshots(files.files_in(SNAPSHOTS))
         self._snapshot_index = self.snapshots[0].index if self.snapshots else 0  # of the newest intact snapshot
 
+    def _add_missing_part(self, problem: Message, effect: Message) -> None:
+        self.findings.append(MissingPart(Weight.FATAL, problem, effect))
+
     def _add_fatal(self, problem: Message, effect: Message) -> None:
         self.findings.append(Finding(Weight.FATAL, problem, effect))
 
@@ -184,7 +187,7 @@ class _Inspector:
         """Return the manager's Raft log, or None if it is missing or unreadable."""
         if not self._files.segments:
             if self.identity is None or self.identity.role != "worker":  # a worker has no log
-                self._add_fatal(
+                self._add_missing_part(
                     message("it has no log ({folder})", folder=WAL), message("without a log, nothing can be restored")
                 )
             return None
@@ -252,7 +255,7 @@ class _Inspector:
         snapshot_index = self._snapshot_index
         first_index = log.entries[0].index if log.entries else log.last_index + 1
         if first_index > snapshot_index + 1:  # a gap between the snapshot and the log
-            self._add_fatal(
+            self._add_missing_part(
                 message("the entries {first} to {last} are missing", first=snapshot_index + 1, last=first_index - 1),
                 message("neither the log nor an intact snapshot contains them, so the state cannot be rebuilt"),
             )

@@ -17,6 +17,7 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.events import CommandFinished, Event, Span
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, as_message, message, message_from_error
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import START_REASON, STOP_REASON, InjectedFault, Machine
 from swarmdrill._internal.lab.workload import stuck_networks
@@ -46,10 +47,10 @@ class RecoveryPhase(StrEnum):
     COPY = message("copy")  # from an engine's stop to its start, while a backup or restore copies its state
     START = message("start")
     ELECT = message("elect")
-    READY = message("nodes ready")
+    READY = as_message(Milestone.NODES_READY)
     RUN = message("tasks run")
-    FOUND = message("discovery whole")  # service discovery: every machine resolves every task
-    SERVED = message("served")  # every machine reaches every task
+    FOUND = as_message(Milestone.DISCOVERY_WORKS)  # service discovery: every machine resolves every task
+    SERVED = as_message(Milestone.TASKS_REACHED)  # every machine reaches every task
 
 
 _STOP, _COPY, _START = (as_message(each) for each in (RecoveryPhase.STOP, RecoveryPhase.COPY, RecoveryPhase.START))

@@ -7,7 +7,7 @@ stopped. `keep` in drill.yaml lists the paths to which the backup writes.
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 
-from swarmdrill._internal.backup.inspector.findings import Weight
+from swarmdrill._internal.backup.inspector.findings import MissingPart
 from swarmdrill._internal.backup.raft.elections import StartPosition
 from swarmdrill._internal.base.messages import join_messages, message
 from swarmdrill._internal.judge.reasons import Cause, Reason
@@ -20,13 +20,6 @@ from swarmdrill._internal.pipeline.execution.steps import StepRun, title_of
 # The smallest plausible backup of a manager: its keys and certificates alone are larger, even when compressed.
 MIN_STATE_BYTES = 1000
 _OUTPUT_LINES = 10
-# The message keys with which the backup inspector reports a missing part. Its other findings concern the restore.
-_MISSING_PART_KEYS = (
-    "{path} is missing",
-    "it has no log ({folder})",
-    "{file} is truncated, so the log is incomplete",
-    "the entries {first} to {last} are missing",
-)
 # Each machine's log from `on_machines/watch-engine`: Unix time and event (`up`, `down`, `hot`, `cold` or `crashed`).
 EngineActivity = Mapping[str, Sequence[tuple[float, str]]]
 
@@ -178,7 +171,6 @@ def check_contents(contents: Mapping[str, BackupContents]) -> Iterator[Reason]:
         if content.truncated_archives:
             yield Reason(Cause.INCOMPLETE_BACKUP, join_messages(content.truncated_archives), name)
         for state in content.state_directories:
-            fatal = (each.what for each in state.findings if each.weight is Weight.FATAL)
-            missing = [text for text in fatal if getattr(text, "key", "") in _MISSING_PART_KEYS]
+            missing = [each.what for each in state.findings if isinstance(each, MissingPart)]
             if missing:
                 yield Reason(Cause.INCOMPLETE_BACKUP, join_messages(missing), name)

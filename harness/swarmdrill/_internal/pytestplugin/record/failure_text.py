@@ -11,11 +11,8 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ClaimRefuted, ClaimUnexpectedlyHeld
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.messages import Message, Value, message
+from swarmdrill._internal.observe.assertions import UNEXPECTED_OUTCOME_KEY, UNMET_CONDITION_KEY
 from swarmdrill._internal.reports.results.claims import describe_verdict
-
-# The keys of the two sentences with which `observe.assertions` fails a scenario.
-_UNEXPECTED_OUTCOME_KEY = "{claims:,} {outcome}. {evidence}"
-_UNMET_CONDITION_KEY = "{claims:,} refuted. Expected: {expected}. {problem}"
 
 
 @contextmanager
@@ -38,9 +35,9 @@ def _reword_exception(problem: BaseException) -> None:
 def _reworded_message(original: Message) -> Message:
     """Reword the two failure messages of `observe.assertions`, even if they are nested in another message."""
     args = original.args
-    if original.key == _UNEXPECTED_OUTCOME_KEY:
+    if original.key == UNEXPECTED_OUTCOME_KEY:
         outcome, evidence = Outcome(str(args["outcome"])), args["evidence"]
-    elif original.key == _UNMET_CONDITION_KEY:
+    elif original.key == UNMET_CONDITION_KEY:
         outcome = Outcome.REFUTED
         evidence = message("Expected: {expected}. {problem}", expected=args["expected"], problem=args["problem"])
     else:

@@ -19,6 +19,7 @@ from allure_commons.types import AttachmentType, LabelType
 from swarmdrill._internal.base import events
 from swarmdrill._internal.base.languages import current_language, localized
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.phases import is_numbered_step
 from swarmdrill._internal.base.text import pad_to_width
 from swarmdrill._internal.reports import timing_chart
 from swarmdrill._internal.reports.allure.interrupted import mark_interrupted, register_with_allure
@@ -279,7 +280,7 @@ def _command_status(exit_status: int | None) -> str:
 
 def _step_name(title: Message) -> Message:
     """Move a procedure's step number to the end, because Allure puts its own number before each step."""
-    if title.key != "{number:>2} {who}: {what}":  # the message template of a procedure's step
+    if not is_numbered_step(title):
         return title
     args = title.args
     return message("{who}: {what} (procedure step {number})", who=args["who"], what=args["what"], number=args["number"])

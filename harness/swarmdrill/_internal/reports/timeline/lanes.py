@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from swarmdrill._internal.base.languages import translated
 from swarmdrill._internal.base.messages import Message, as_message, message
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.base.text import truncate_to_width
 from swarmdrill._internal.reports import timing_chart
 from swarmdrill._internal.reports.timeline import scenes
@@ -25,8 +26,7 @@ RIGHT_X = timing_chart.WIDTH - 10 - END_WIDTH
 _MARK_LABELS = {"backup": message("backup"), "restore": message("restore"), "candidate": message("stands for election")}
 _CAPTIONED_KINDS = ("backup", "restore", "leader", "panic", "killed", "conflict", scenes.SAMPLE_KIND)
 _FAILURE_TITLES = {"failed": message("THE DRILL FAILED"), "broken": message("THE LAB BROKE")}
-# Row labels by recovery phase. "discovery whole" ends when DNS resolves all tasks, and "served" when users are served.
-_RECOVERY_ROWS = {message("discovery whole"): message("discovery"), message("served"): message("users")}
+_RECOVERY_ROWS = {Milestone.DISCOVERY_WORKS: message("discovery"), Milestone.TASKS_REACHED: message("users")}
 
 
 def time_to_x(at: float, timeline: ScenarioTimeline) -> float:

@@ -6,6 +6,7 @@ from functools import partial
 
 from swarmdrill._internal.base.events import Span, Timed
 from swarmdrill._internal.base.messages import Message, from_stored_text, message, quoted
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.commands.certify.certificate.faults import STATUS_LABELS
@@ -22,12 +23,12 @@ from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
 _PACKAGE = "swarmdrill._internal.commands.certify.certificate"
 _NO_VALUE = "\N{EN DASH}"
 # A phase is stored under the event that ends it, but its bar covers the time before that event.
-_PHASE_LABELS = {
-    "leader": message("waiting for a leader"),
-    "nodes ready": message("waiting for the nodes"),
-    "services run": message("waiting for the services"),
-    "users served": message("waiting for the probes"),
-    "discovery whole": message("waiting for discovery"),
+_PHASE_LABELS: dict[str, Message] = {
+    Milestone.LEADER: message("waiting for a leader"),
+    Milestone.NODES_READY: message("waiting for the nodes"),
+    Milestone.SERVICES_RUN: message("waiting for the services"),
+    Milestone.PROBES_PASS: message("waiting for the probes"),
+    Milestone.DISCOVERY_WORKS: message("waiting for discovery"),
 }
 
 

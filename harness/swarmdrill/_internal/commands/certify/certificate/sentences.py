@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, DrillVerdict, Severity, causal_rank
 from swarmdrill._internal.pipeline.measurements import Measurement, longest_outage, median_and_range, rpo, rto
@@ -95,7 +96,7 @@ def describe_recovery_times(certificate: Certificate) -> Iterator[Message]:
 def _append_late_services(recovery_time: Message, result: DisasterResult) -> Message:
     """Say so if services ran only well after the probes had passed, because the recovery time leaves them out."""
     trial_phases = [each.phases for each in result.each_trial] or [result.phases]  # older certificates have one trial's
-    ran_after = [phase.ended for phases in trial_phases for phase in phases if phase.name == "services run"]
+    ran_after = [phase.ended for phases in trial_phases for phase in phases if phase.name == Milestone.SERVICES_RUN]
     rtos = [each.rto for each in result.measured if each.rto is not None]
     if not ran_after or not rtos or max(ran_after) <= max(rtos) + _NOTABLE_DELAY_SECONDS:
         return recovery_time

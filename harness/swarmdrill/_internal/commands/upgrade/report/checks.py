@@ -1,13 +1,13 @@
 """Render the preflight checks for the terminal: first whether to upgrade, then the checks by severity."""
 
 import shutil
-import textwrap
 from collections.abc import Iterator, Sequence
 
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.redaction import redact
+from swarmdrill._internal.base.text import wrap_to_width
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskMatch
 from swarmdrill._internal.commands.upgrade.risks.matching import COVERAGE_CHECK_ID
 
@@ -100,12 +100,7 @@ def _format_title(check: Check, title: str) -> list[str]:
 
 
 def _wrap(text: str, first_indent: str = "      ", indent: str = "      ") -> list[str]:
-    # Redact first: a secret that is split over two lines would not be found. Keep URLs and options whole.
-    return textwrap.wrap(
-        redact(localized(text)),
-        min(shutil.get_terminal_size((_MAX_COLUMNS, 0)).columns, _MAX_COLUMNS),
-        initial_indent=first_indent,
-        subsequent_indent=indent,
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
+    columns = min(shutil.get_terminal_size((_MAX_COLUMNS, 0)).columns, _MAX_COLUMNS)
+    # Redact first: a secret that is split over two lines would not be found.
+    first, *others = wrap_to_width(redact(localized(text)), columns - len(indent))
+    return [first_indent + first, *(indent + line for line in others)] if first else []
