@@ -60,6 +60,7 @@ class QueryOutcome(StrEnum):
     NOT_A_TIME = "not-a-time"
     TOO_OLD = "too-old"
     AFTER_RESTORE = "after-restore"
+    UNKNOWN_FORMAT = "unknown-format"  # unlike NULL or an error, this says nothing about the data
 
 
 @dataclass(frozen=True)
@@ -71,6 +72,7 @@ class RestoredQuery:
     machine: str
     outcome: QueryOutcome
     exit_code: int = 0
+    assumes_utc: bool = False  # it printed a time without a zone
 
 
 @dataclass(frozen=True)

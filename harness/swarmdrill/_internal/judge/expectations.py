@@ -151,6 +151,12 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
         elif query.outcome is QueryOutcome.AFTER_RESTORE:
             why = message("Its time is later than the start of the restore. Print it with its zone, or in seconds.")
             yield NotChecked(_describe_query(query), why, required=True)
+        elif query.outcome is QueryOutcome.UNKNOWN_FORMAT:
+            why = message(
+                "Its output, which is in the private log, has an unknown format. Print only one number, or one time "
+                "in epoch seconds or ISO 8601. To omit headers, use `psql -qAt`, `mariadb -N` or `mongosh --quiet`."
+            )
+            yield NotChecked(_describe_query(query), why, required=True)
     services_with_files = {each.service for each in volumes if each.content is VolumeContent.RESTORED_FILES}
     services_with_limits = {each.service for each in queries if each.outcome is not QueryOutcome.NO_EXPECTATION}
     for service in sorted({each.service for each in queries} - services_with_files - services_with_limits):
@@ -158,6 +164,17 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
         yield NotChecked(message("service {service}", service=service), why, required=True)
     for name, reason in expectations.skipped_probes.items():
         yield NotChecked(message("probe {probe}", probe=name), reason, required=True)
+
+
+def find_assumptions(now: Observation) -> Iterator[Message]:
+    """Yield what had to be assumed in order to judge the queries."""
+    queries = (now.expectations.queries if now.expectations else None) or ()
+    if names := [*dict.fromkeys(_describe_query(each) for each in queries if each.assumes_utc)]:
+        yield message(
+            "The time from {queries:,} has no zone, and is assumed to be in UTC. If it is local time, its age is "
+            "wrong by up to 14 hours. Print it with its zone, or in epoch seconds.",
+            queries=names,
+        )
 
 
 def _describe_query(query: RestoredQuery) -> Message:

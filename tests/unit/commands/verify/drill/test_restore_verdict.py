@@ -12,6 +12,7 @@ import pytest
 
 from nightly.real_backups.cases import RECORDINGS, read_cases
 from swarmdrill._internal.base.messages import NO_MESSAGE, message
+from swarmdrill._internal.commands.verify.drill.report import DrillVerification, format_result
 from swarmdrill._internal.commands.verify.drill.verdict import (
     REAL_BACKUP_CHECKS,
     check_steps,
@@ -196,3 +197,19 @@ def test_backed_up_node_that_the_lab_lacks_is_named_unless_it_joined_again(down_
         {"manager1": MachineReport(manager=True, running=True, node_id="new")}, leader="manager1", members=members
     )
     assert list_absent_nodes(now) == expected
+
+
+def test_output_in_an_unknown_format_gives_no_verdict():
+    assert judge(volume="restored-files", query="unknown-format") == "unknown"
+
+
+@pytest.mark.parametrize("assumes_utc", [True, False])
+def test_an_assumed_time_zone_stands_beside_the_verdict(assumes_utc, tmp_path):
+    query = RestoredQuery("data.queries.0", "db", "manager1", QueryOutcome.MET, assumes_utc=assumes_utc)
+    now = Observation({}, expectations=Expectations({}, volumes=(), queries=(query,)))
+    checkpoint = Checkpoint("restore", Baseline(Observation({})), now, ())
+    judgement = judge_restore(Recording((checkpoint,), LabHealth(())), step_findings=[], limitations=[])
+    result = DrillVerification(issued=0, backup="b", verdict=judgement.verdict, assumptions=judgement.assumptions)
+    *_, line_above, verdict_line = format_result(result, tmp_path)
+    assert verdict_line.startswith("✓")
+    assert ("data.queries.0 (db) has no zone" in line_above) == assumes_utc

@@ -14,6 +14,7 @@ from datetime import UTC, datetime
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
+from swarmdrill._internal.commands.verify.drill.query_output import is_null_or_error, read_number, read_time
 from swarmdrill._internal.judge.expectation_model import QueryOutcome, RestoredQuery, RestoredVolume, VolumeContent
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -29,7 +30,6 @@ _MAX_OUTPUT_BYTES = 300
 _QUERY_FILE = "/run/swarmdrill-query"
 # The errors of PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
-_NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
 # An awk program that reads a line per file: its birth time (0 if unknown) and its change time. `lifetimes` lists
 # when tasks could create files, as "START END START END ...". It prints `found`, an index of `_CONTENT_BY_CODE`:
 #   0: there are no files;
@@ -48,26 +48,27 @@ _CLOCK_LAG_SECONDS = 0.02  # file times come from a clock that can lag by a few 
 
 def judge_output(query: Query, output: str, restore_began: float) -> QueryOutcome:
     """Compare a query's output with its `min` or `max_age`. A time without a zone is in UTC."""
-    text = output.strip()
-    if not text:
+    if not output.strip():
         return QueryOutcome.NO_OUTPUT
     if query.min is not None:
-        if not _NUMBER.fullmatch(text):
-            return QueryOutcome.NOT_A_NUMBER
-        return QueryOutcome.MET if float(text) >= query.min else QueryOutcome.BELOW_MINIMUM
+        number = read_number(output)
+        if number is None:
+            return QueryOutcome.NOT_A_NUMBER if is_null_or_error(output) else QueryOutcome.UNKNOWN_FORMAT
+        return QueryOutcome.MET if number >= query.min else QueryOutcome.BELOW_MINIMUM
     if query.max_age is None:
         return QueryOutcome.NO_EXPECTATION
-    try:
-        if _NUMBER.fullmatch(text):  # a Unix time
-            age = restore_began - float(text)
-        else:
-            moment = datetime.fromisoformat(text)
-            age = restore_began - moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
-    except ValueError:
-        return QueryOutcome.NOT_A_TIME
+    moment = read_time(output)
+    if moment is None:
+        return QueryOutcome.NOT_A_TIME if is_null_or_error(output) else QueryOutcome.UNKNOWN_FORMAT
+    age = restore_began - moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
     if age < 0:  # the data is newer than the restore, so it cannot come from the backup
         return QueryOutcome.AFTER_RESTORE
     return QueryOutcome.TOO_OLD if age > query.max_age else QueryOutcome.MET
+
+
+def lacks_time_zone(query: Query, output: str) -> bool:
+    moment = None if query.max_age is None else read_time(output)
+    return moment is not None and moment.tzinfo is None
 
 
 def judge_error(error_output: str) -> QueryOutcome:
@@ -115,7 +116,7 @@ class DataReader:
         self._log = log
         self._copy_began = copy_began
         self._content_by_machine_and_path: dict[tuple[str, str], VolumeContent] = {}
-        self._query_outcomes: dict[tuple[int, str], QueryOutcome] = {}  # by query number and container id
+        self._query_results: dict[tuple[int, str], RestoredQuery] = {}  # by query number and container id
 
     def read(
         self, machines: Collection[str], placeholder_services: Collection[str]
@@ -200,13 +201,14 @@ class DataReader:
         if not service_tasks:
             yield RestoredQuery(name, service, "", QueryOutcome.NO_TASK)
         for task in service_tasks:
-            exit_code = 0
-            outcome = self._query_outcomes.get((number, task.id))
-            if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):  # retry failures
+            result = self._query_results.get((number, task.id))
+            if not result or result.outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):  # retry failures
                 exit_code, output, error = self._execute_query(name, query, task)
                 outcome = judge_error(error) if exit_code else judge_output(query, output, self._copy_began)
-                self._query_outcomes[number, task.id] = outcome
-            yield RestoredQuery(name, service, task.machine, outcome, exit_code)
+                assumes_utc = not exit_code and lacks_time_zone(query, output)
+                result = RestoredQuery(name, service, task.machine, outcome, exit_code, assumes_utc)
+                self._query_results[number, task.id] = result
+            yield result
 
     def _execute_query(self, name: str, query: Query, task: RunningContainer) -> tuple[int, str, str]:
         """Return a query's exit code and the start of its output and errors. The rest never leaves the node."""

@@ -42,6 +42,7 @@ class DrillVerification:
         backup_written: the time of the backup's newest file.
         inputs: the SHA-256 of the drill's files, by name.
         nodes: each lab node's production host name and address.
+        assumptions: what the verdict takes for granted, such as the zone of a time.
         restore_seconds: the time that the restore steps took.
         recovery_seconds: the time from the first restore step until every check passed. Only a good backup has one.
         restored_bytes: the size of the volumes and bind mounts that `data` lists.
@@ -63,6 +64,7 @@ class DrillVerification:
     findings: Sequence[Finding] = ()
     unknown_causes: Sequence[RedactedText] = ()
     not_checked: Sequence[NotChecked] = ()
+    assumptions: Sequence[RedactedText] = ()
     notes: Sequence[RedactedText] = ()
     advice: dict[str, RedactedText] = Field(default_factory=dict)
     copy_seconds: float | None = None
@@ -107,6 +109,7 @@ def format_result(result: DrillVerification, reports_dir: Path) -> Iterator[str]
     if result.private_log:
         yield message("private log, which may hold your data: {file}", file=result.private_log)
     yield message("signed result: {file}", file=reports_dir / RESULT_FILE)
+    yield from (f"! {localized(each)}" for each in result.assumptions)
     yield {
         BackupVerdict.GOOD: message("✓ {name}: the backup restores the application", name=result.name),
         BackupVerdict.FAILED: message("✗ {name}: the backup failed the restore test", name=result.name),

@@ -16,6 +16,7 @@ from swarmdrill._internal.judge.checks import SWARM_CHECKS, check_probes
 from swarmdrill._internal.judge.expectations import (
     check_expected_data,
     check_expected_services,
+    find_assumptions,
     find_unchecked_expectations,
 )
 from swarmdrill._internal.judge.observation import Observation
@@ -61,6 +62,7 @@ class Judgement:
     findings: Sequence[Reason] = ()
     unknown_causes: Sequence[Message] = ()
     not_checked: Sequence[NotChecked] = ()
+    assumptions: Sequence[Message] = ()
 
     @property
     def verdict(self) -> BackupVerdict:
@@ -75,11 +77,13 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
     """
     findings = [*step_findings]
     not_checked: list[NotChecked] = []
+    assumptions: list[Message] = []
     if recording.checkpoints:
         checkpoint = recording.checkpoints[-1]
         assessment = checkpoint.assess()
         findings += assessment.failures
         not_checked += [*assessment.not_checked, *find_unchecked_expectations(checkpoint.observation)]
+        assumptions += find_assumptions(checkpoint.observation)
     failures = without_warnings(findings)
     missing_evidence = [each.describe() for each in not_checked if each.required]
     unknown_causes: list[Message] = []
@@ -93,7 +97,7 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
         unknown_causes += missing_evidence
     elif all(map(_may_be_caused_by_lab, failures)):
         unknown_causes += (message("The cause may be the lab, not the backup: {why}", why=each) for each in limitations)
-    return Judgement(findings, unknown_causes, not_checked)
+    return Judgement(findings, unknown_causes, not_checked, assumptions)
 
 
 def _may_be_caused_by_lab(failure: Reason) -> bool:
