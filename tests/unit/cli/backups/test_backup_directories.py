@@ -118,6 +118,25 @@ def test_a_newer_archive_of_another_backup_job_is_skipped(run, good_name, unrela
     assert f"Skipped an archive without swarm state: b/{unrelated_name}" in output
 
 
+@pytest.mark.parametrize(
+    ("good_name", "other_name", "day", "is_named"),
+    [
+        pytest.param("poniedzialek/m1.tgz", "wtorek/m1.tgz", 3, True, id="newer"),
+        pytest.param("red/m1-20261229.tgz", "blue/m1-20261230.tgz", 1, True, id="newer by its date"),
+        pytest.param("wtorek/m1.tgz", "poniedzialek/m1.tgz", 1, False, id="older"),
+        pytest.param("red/m1.tgz", "blue/postgres.tgz", 3, False, id="other name"),
+        pytest.param("red/m1.tgz", "red/m1.zip", 3, False, id="other format"),
+    ],
+)
+def test_a_newer_archive_with_the_backups_name_stands_in_the_verdict_line(run, good_name, other_name, day, is_named):
+    save(f"b/{good_name}", tar(day=2), day=2)
+    save(f"b/{other_name}", ARCHIVE_WITHOUT_STATE, day=day)
+    (verdict_line,) = [line for line in run(VERIFY_LATEST).output.splitlines() if line.startswith("✓")]
+    assert (other_name in verdict_line) == is_named
+    assert ("may have failed" in run("inspect --latest b").output) == is_named
+    assert "newer archive" not in run(f"{VERIFY_LATEST} --exclude={other_name}").output
+
+
 def test_the_backup_jobs_naming_scheme_is_inferred_from_its_good_backups(run):
     """The good backups differ only in the colour, so swarm-blue.tar is the job's too, and postgres-blue.tar is not."""
     save("b/swarm-red.tar", tar())

@@ -8,11 +8,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 
+from swarmdrill._internal.backup.inspector.archives import InnerArchive
 from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set
 from swarmdrill._internal.backup.inspector.dated_paths import is_dated_before, job_of, sortable_dates
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect
 from swarmdrill._internal.backup.inspector.old_archives import OldArchives
 from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, ScanResult, SkippedFile, UnreadableBackup
+from swarmdrill._internal.backup.inspector.series import name_words
 from swarmdrill._internal.backup.inspector.source import STDIN, Exclusions, scan
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 from swarmdrill._internal.base.errors import UsageProblem
@@ -82,6 +84,29 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     yield from (files for files in newest_by_node.values() if files.is_worker)
     manager_backups = [files for files in newest_by_node.values() if not files.is_worker]
     yield from _skip_outdated(manager_backups, failures, now, unlock_keys)
+
+
+def find_newer_namesakes(selected: Sequence[ScanResult]) -> Iterator[str]:
+    """Yield the skipped archives that are newer than a selected backup, and have its file name in another directory.
+
+    Their paths do not tell a failed run (red/m1.tgz, then blue/m1.tgz) from another job (state/m1.tgz, volumes/m1.tgz).
+    """
+    backups = [each for each in selected if isinstance(each, StateFiles)]
+    # Of the skipped files, only the archives in which no state was found have a time.
+    archives = (each for each in selected if isinstance(each, SkippedFile) and math.isfinite(each.modified_at))
+    return (each.path for each in archives if any(_is_newer_namesake(each, backup) for backup in backups))
+
+
+def _is_newer_namesake(archive: SkippedFile, backup: StateFiles) -> bool:
+    source, _ = backup.location
+    if archive.modified_at <= backup.modified_at.timestamp() and not is_dated_before(str(source), archive.path):
+        return False
+    path = Path(archive.path)
+    backup_paths = [str(source), str(source.outer)] if isinstance(source, InnerArchive) else [str(source)]
+    return any(
+        each.parent != path.parent and name_words(each.name) == name_words(path.name)
+        for each in map(Path, backup_paths)
+    )
 
 
 def _skip_outdated(

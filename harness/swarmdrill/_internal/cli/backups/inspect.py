@@ -46,7 +46,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     now = datetime.now(UTC)
     keys = unlock.parse_keys(unlock.read_key_text(arguments))
     find_violations = _read_policy_check(arguments)
-    directories, read_errors = read_backup_arguments(arguments, keys)  # each backup's files, not yet decoded
+    directories, read_errors, _newer_archives = read_backup_arguments(arguments, keys)  # not yet decoded
     if not directories:
         raise read_errors[0]
     backups = [inspect(directory, now, unlock_keys=keys) for directory in directories]

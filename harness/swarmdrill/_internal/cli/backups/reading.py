@@ -5,8 +5,9 @@ import sys
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import NamedTuple
 
-from swarmdrill._internal.backup.inspector.latest import scan_latest
+from swarmdrill._internal.backup.inspector.latest import find_newer_namesakes, scan_latest
 from swarmdrill._internal.backup.inspector.results import ScanResult, UnreadableBackup
 from swarmdrill._internal.backup.inspector.selection import skip_spare_copies, skip_worker_backups
 from swarmdrill._internal.backup.inspector.source import scan
@@ -16,6 +17,12 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli.backups import formatting
 from swarmdrill._internal.cli.option_types import add_flag, add_repeatable
+
+
+class ReadBackups(NamedTuple):
+    state_directories: list[StateFiles]
+    errors: list[UsageProblem]
+    newer_archives: list[str]  # skipped by `--latest`, although they may be failed backups
 
 
 def add_latest_option(parser: argparse.ArgumentParser) -> None:
@@ -37,10 +44,18 @@ def read_all(
 
     `exclude` has the patterns of `--exclude`; None if the command lacks that option.
     """
+    result = _read(backups, latest_only, unlock_keys, exclude)
+    return result.state_directories, result.errors
+
+
+def _read(
+    backups: Sequence[Path], latest_only: bool, unlock_keys: Sequence[bytes], exclude: Sequence[str] | None
+) -> ReadBackups:
+    selected = list(_select_backups(backups, latest_only, unlock_keys, exclude or ()))
     state_directories: list[StateFiles] = []
     errors: list[UsageProblem] = []
     lookalikes: list[UnreadableBackup] = []  # unreadable files that count only because they resemble a backup
-    for each in _select_backups(backups, latest_only, unlock_keys, exclude or ()):
+    for each in selected:
         if isinstance(each, StateFiles):
             state_directories.append(each)
         elif isinstance(each, UnreadableBackup):
@@ -58,7 +73,14 @@ def read_all(
         formatting.print_lines([message("· {note}", note=note)], sys.stderr)
     if exclude and not (state_directories or errors):
         raise UsageProblem(message("--exclude matches every backup, so there is nothing to check"))
-    return state_directories, errors
+    newer_archives = list(find_newer_namesakes(selected)) if latest_only else []
+    if newer_archives and exclude is not None:
+        warning = message(
+            "! The newest backup may have failed: {files:,}. If that is unrelated, skip it with --exclude.",
+            files=newer_archives,
+        )
+        formatting.print_lines([warning], sys.stderr)
+    return ReadBackups(state_directories, errors, newer_archives)
 
 
 def _select_backups(
@@ -73,9 +95,7 @@ def _select_backups(
             yield from skip_worker_backups(results, now, unlock_keys)
 
 
-def read_backup_arguments(
-    arguments: argparse.Namespace, unlock_keys: Sequence[bytes]
-) -> tuple[list[StateFiles], list[UsageProblem]]:
+def read_backup_arguments(arguments: argparse.Namespace, unlock_keys: Sequence[bytes]) -> ReadBackups:
     latest_only = getattr(arguments, "latest", False)
     exclude = getattr(arguments, "exclude", ())
-    return read_all(arguments.backups, latest_only=latest_only, unlock_keys=unlock_keys, exclude=exclude)
+    return _read(arguments.backups, latest_only, unlock_keys, exclude)

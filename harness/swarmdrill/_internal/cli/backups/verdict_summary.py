@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from swarmdrill._internal.base.languages import localized
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.cli import command_result
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 
@@ -15,10 +15,8 @@ _HEADINGS = {
 
 
 def publish_verification(
-    verdict: BackupVerdict, reasons: Sequence[str], terminal_lines: Iterable[str], *, is_offline: bool = False
+    verdict: BackupVerdict, reasons: Sequence[str], terminal_lines: Iterable[str], *, heading: Message | None = None
 ) -> None:
-    heading = _HEADINGS[verdict]
-    if is_offline and verdict is BackupVerdict.GOOD:
-        heading = message("✓ the files are good; omit --offline to test a restore")
+    heading = heading or _HEADINGS[verdict]
     details = "\n".join(map(localized, terminal_lines))
     command_result.publish(command_result.CommandResult(heading, reasons, details=details))

@@ -37,6 +37,7 @@ from swarmdrill._internal.commands.verify.report import (
     BackupVerdict,
     InspectedBackup,
     Verification,
+    describe_pass,
     format_result,
 )
 from swarmdrill._internal.judge.reasons import Cause, Reason
@@ -95,7 +96,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         else:
             formatting.print_lines(format_result(result))
         reasons = [*result.problems, *result.notes, *not_checked_lines(result.not_checked)]
-        publish_verification(result.verdict, reasons, format_result(result), is_offline=result.offline)
+        heading = describe_pass(result) if result.good else None
+        publish_verification(result.verdict, reasons, format_result(result), heading=heading)
     except _NoVerdict as no_verdict:
         result = dataclasses.replace(no_verdict.verification, seconds=round(time.monotonic() - started, 1))
         if arguments.json:
@@ -118,7 +120,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
         # A parent may be a file, because a path can point into an archive: backup.tar/manager1.
         if backup != STDIN and not backup.exists() and not any(map(Path.is_file, backup.parents)):
             raise UsageProblem(message("{path} does not exist", path=backup))
-    files, read_errors = read_backup_arguments(arguments, keys)
+    files, read_errors, newer_archives = read_backup_arguments(arguments, keys)
     backups = inspect_backups(files, now, keys)
     problems = [message_from_error(error) for error in read_errors]
     # Start from a failed, offline result without an engine. The later steps replace these fields.
@@ -144,6 +146,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
         problems=tuple(each.text for each in findings),
         notes=tuple(_report_notes(restore_plan, backups, engine, now)),
         depends_on=newest_backup.depends_on,
+        newer_archives=tuple(newer_archives),
     )
     if arguments.offline:
         return result, result.verdict.exit_status

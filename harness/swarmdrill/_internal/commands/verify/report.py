@@ -10,7 +10,7 @@ from pydantic.dataclasses import dataclass
 from swarmdrill._internal.backup.inspector.dependencies import Dependency
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.languages import localized
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.judge.reasons import DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.results import NotChecked
@@ -139,6 +139,7 @@ class Verification:
         tried: external addresses that the machines tried to reach.
         passed: how many of those were reached. Any means that the lab is broken.
         observations: the SHA-256 of this run's observations.json; empty without a lab.
+        newer_archives: archives that `--latest` skipped, although they are newer than a backup with their file name.
     """
 
     verdict: BackupVerdict
@@ -157,6 +158,7 @@ class Verification:
     advice: dict[str, Text] = Field(default_factory=dict)
     depends_on: Sequence[Dependency] = ()
     observations: str = ""
+    newer_archives: Sequence[Text] = ()
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property
     @property
@@ -196,16 +198,29 @@ def format_result(result: Verification) -> Iterator[str]:
     yield from (message("· {note}", note=line) for line in not_checked_lines(result.not_checked))
     yield from (f"{'?' if each in result.unknown_causes else '✗'} {localized(each)}" for each in result.problems)
     yield from (f"  {localized(line)}" for line in advice_lines(result.advice))
-    if result.good and result.offline:
-        yield message("✓ the files are good; omit --offline to test a restore")
-    elif result.good and (versions := _other_backup_versions(result)):
-        yield message(
+    if result.good:
+        yield describe_pass(result)
+
+
+def describe_pass(result: Verification) -> Message:
+    """Return the verdict line of a good result, with whatever qualifies it."""
+    if result.offline:
+        line = message("✓ the files are good; omit --offline to test a restore")
+    elif versions := _other_backup_versions(result):
+        line = message(
             "✓ the restore succeeded, but on Docker {engine} instead of the backup's {versions:,}",
             engine=result.engine,
             versions=versions,
         )
-    elif result.good:
-        yield message("✓ the restore succeeded")
+    else:
+        line = message("✓ the restore succeeded")
+    if not result.newer_archives:
+        return line
+    return message(
+        "{verdict}. But a newer archive of the same name has no readable swarm state: {files:,}",
+        verdict=line,
+        files=result.newer_archives,
+    )
 
 
 def _other_backup_versions(result: Verification) -> list[str]:
