@@ -41,7 +41,7 @@ def refusal_message(read_drill_with, lines):
         ("x-probe: &probe {equals: }\n" + HTTP_PROBE + "<<: *probe", "probes.0.equals"),
         *((f"targets:\n  {key}:", f"targets.{key}") for key in ("rto", "rpo", "management_outage", "service_outage")),
         ("judge: {stable_for: }", "judge.stable_for"),
-        *((f"lab:\n  {key}:", f"lab.{key}") for key in ("network", "engine", "daemon_json", "managers")),
+        *((f"lab:\n  {key}:", f"lab.{key}") for key in ("autolock", "packages")),
         ("data: {seed: [{run: x, service: }]}", "data.seed.0.service"),
         ("data: {queries: [{service: a, exec: x, volume: }]}", "data.queries.0.volume"),
         ("disasters: [{run: x, service: }]", "disasters.0.service"),
@@ -110,6 +110,12 @@ def test_braces_and_dollars_outside_the_host_are_text(read_drill_with, url):
         ("prepare:\n  - run: [ -f x ]", "put it in quotes"),
         ("prepare:\n  - run: echo a: b", "colon and a space in quotes"),
         ("prepare:\n  - run: true", "Put it in quotes"),
+        ("prepare:\n  - run: ! pgrep dockerd", "prepare.0.run: YAML drops the !"),
+        ("probes: [{service: a, exec: ! grep -q CORRUPT log}]", "probes.0.exec: YAML drops the !"),
+        ("x-check: &check ! grep x log\nprepare: [{run: *check}]", "prepare.0.run: YAML drops the !"),
+        ("prepare: [{run: psql -c 'SELECT coalesce(max(id), 0) FROM t'}]", "with a comma in quotes"),
+        ("prepare: [{run: mongosh --eval 'db.t.countDocuments({})'}]", "contains { in quotes"),
+        ("prepare: [{run: jq '.[0]' file}]", "brackets or commas in quotes"),
         ("name: @daily", "starts with @ in quotes"),
         ("lab:\n\tmanagers: 1", "Indent with spaces"),
         ("```", "Markdown code fence"),
@@ -137,3 +143,12 @@ def test_a_refusal_names_its_cause(read_drill_with, lines, hint):
 @pytest.mark.parametrize("lines", ["keep: [/a, /b", "lab:\n    managers: 1\n  workers: 1", "name: a\n  lab: b"])
 def test_other_syntax_errors_do_not_suggest_quotes(read_drill_with, lines):
     assert "in quotes" not in refusal_message(read_drill_with, lines)
+
+
+def test_a_missing_comma_does_not_suggest_quotes(read_drill_with):
+    assert "in quotes" not in refusal_message(read_drill_with, "prepare: [{run: a} {run: b}]")
+
+
+@pytest.mark.parametrize("value", ["'! grep x log'", '"! grep x log"', "|-\n      ! grep x log"])
+def test_a_quoted_negation_is_kept(read_drill_with, value):
+    assert read_drill_with(f"prepare:\n  - run: {value}").prepare[0].run == "! grep x log"

@@ -9,6 +9,24 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
 
 _SHORT_PATHS = {"replicas": "Spec.Mode.Replicated.Replicas", "labels": "Spec.Labels"}
+_COMMON_FIELDS = "ID Version CreatedAt UpdatedAt Spec"
+# The upper levels of `docker KIND inspect`. Newer engines may add fields, so an unknown one is only a warning.
+_FIELDS_BY_PARENT = {
+    "service": f"{_COMMON_FIELDS} PreviousSpec Endpoint UpdateStatus ServiceStatus JobStatus",
+    "service.Spec": "Name Labels TaskTemplate Mode UpdateConfig RollbackConfig Networks EndpointSpec",
+    "service.Spec.Mode": "Replicated Global ReplicatedJob GlobalJob",
+    "service.Spec.Mode.Replicated": "Replicas",
+    "service.Spec.TaskTemplate": "ContainerSpec PluginSpec NetworkAttachmentSpec Resources RestartPolicy Placement "
+    "Networks LogDriver ForceUpdate Runtime",
+    "node": f"{_COMMON_FIELDS} Description Status ManagerStatus",
+    "node.Spec": "Name Labels Role Availability",
+    "secret": _COMMON_FIELDS,
+    "secret.Spec": "Name Labels Data Driver Templating",
+    "config": _COMMON_FIELDS,
+    "config.Spec": "Name Labels Data Templating",
+    "network": "Name Id Created Scope Driver EnableIPv4 EnableIPv6 IPAM Internal Attachable Ingress ConfigFrom "
+    "ConfigOnly Containers Options Labels Peers Services Status",
+}
 
 
 def _parse_entry(entry: str) -> tuple[str, str, str]:
@@ -46,3 +64,23 @@ def find_accept_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
         else:
             continue
         yield drill.file.error_at(("judge", "accept", number), text).message
+
+
+def find_unknown_fields(drill: LoadedDrill) -> Iterator[Message]:
+    """Warn of each entry whose field does not exist, and which therefore accepts nothing."""
+    for number, (kind, _, path) in enumerate(map(_parse_entry, drill.drill.judge.accept)):
+        if path[0].isupper() and not _may_exist(kind, path):  # `find_accept_errors` refuses the others
+            text = message(
+                "A {kind} has no field {name}, so this entry accepts nothing. "
+                "Copy the field's path from the finding, or from `docker {kind} inspect`.",
+                kind=kind,
+                name=path,
+            )
+            yield drill.file.error_at(("judge", "accept", number), text).message
+
+
+def _may_exist(parent: str, path: str) -> bool:
+    if not path or parent not in _FIELDS_BY_PARENT:
+        return True
+    field, _, rest = path.partition(".")
+    return field in _FIELDS_BY_PARENT[parent].split() and _may_exist(f"{parent}.{field}", rest)

@@ -1,12 +1,8 @@
 """Check everything about a drill that can be known without a lab, and collect all problems."""
 
-import codecs
-import os
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from itertools import chain
 from operator import attrgetter
 from pathlib import Path
 
@@ -19,10 +15,13 @@ from swarmdrill._internal.lab.machines.build import packages
 from swarmdrill._internal.lab.machines.capabilities import SERVICE_VIPS
 from swarmdrill._internal.lab.machines.isolation import IsolatingProvider
 from swarmdrill._internal.lab.machines.provider import Provider
+from swarmdrill._internal.pipeline.accept_rules import find_unknown_fields
+from swarmdrill._internal.pipeline.carried_scripts import find_script_warnings
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.uncovered import find_uncovered
 from swarmdrill._internal.pipeline.execution import network, servers
 from swarmdrill._internal.pipeline.monitoring import probe_counts
+from swarmdrill._internal.pipeline.request.doubtful_values import find_doubtful_values
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
@@ -33,8 +32,6 @@ from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack
 from swarmdrill._internal.pipeline.stacks.substitutes import LabTraits, adapt
 
 PHASES = ("provision", "prepare", "backup", "restore", "data.seed", "data.change")  # drill.yaml's lists of steps
-# The text before a shell command: a line's start, an operator or a keyword, and then any VARIABLE=value assignments.
-_COMMAND_START = r"(?m)(?:^|[;&|(]|\b(?:sudo|exec|then|do) )\s*(?:\w+=\S* +)*"
 
 
 @dataclass
@@ -126,9 +123,11 @@ def check_drill(
         result.substitutions += daemon_json.load_daemon_config(settings).dropped_keys_message
     result.substitutions += _describe_placeholders(drill, result.stacks, environment)
     result.warnings += _isolation_warnings(drill, provider)
-    result.warnings += _script_warnings(drill)
+    commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(spec))
+    result.warnings += find_script_warnings(drill, commands)
     result.warnings += servers.find_old_aws_cli(spec, settings.engine)
-    result.warnings += _null_expectation_warnings(drill)
+    result.warnings += find_doubtful_values(drill)
+    result.warnings += find_unknown_fields(drill)
     set_in_environment = {name for stack in result.stacks.values() for name in stack.variables if environment.get(name)}
     if names := sorted(set_in_environment - spec.variables.keys()):
         result.warnings.append(message("The lab gets these variables from your environment: {names:,}", names=names))
@@ -193,37 +192,3 @@ def _isolation_warnings(drill: LoadedDrill, provider: Provider) -> Iterator[Mess
         yield message("{name} labs can still reach this host, and blocked attempts are not listed.", name=provider.name)
     if lab.is_isolated and drill.drill.procedure:
         yield message("The Python procedure runs on this host, so the lab's isolation does not confine it.")
-
-
-def _null_expectation_warnings(drill: LoadedDrill) -> Iterator[Message]:
-    """Warn of probes whose only expectation is YAML's `null`: the user may mean the text that jq and SQL print."""
-    for number, probe in enumerate(drill.drill.probes):
-        keys = [key for key in ("contains", "equals") if key in probe.model_fields_set]  # those written in the file
-        if len(keys) == 1 and getattr(probe, keys[0]) is None:
-            key = keys[0]
-            text = message("{key} is null, so the response is not checked. To expect text, put it in quotes.", key=key)
-            yield drill.file.error_at(("probes", number, key), text).message
-
-
-def _script_warnings(drill: LoadedDrill) -> Iterator[Message]:
-    """Warn of `carry` scripts (copied to the nodes) with a byte order mark, CRLF, or no execute permission."""
-    commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(drill.drill))
-    carry_paths = map(drill.resolve_path, drill.drill.carry)
-    files_by_entry = (sorted(path.rglob("*")) if path.is_dir() else [path] for path in carry_paths)
-    for file in chain.from_iterable(files_by_entry):
-        if not file.is_file() or not os.access(file, os.R_OK):
-            continue
-        with file.open("rb") as stream:
-            first_line = stream.readline(4096)
-        if file.suffix != ".sh" and not first_line.removeprefix(codecs.BOM_UTF8).startswith(b"#!"):
-            continue  # not a script
-        if first_line.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-            yield message(
-                "{file} starts with a byte order mark, which hides its #! line. Save it without one.", file=file
-            )
-        if first_line.endswith(b"\r\n"):
-            yield message("{file} has CRLF line endings, which break scripts on Linux. Convert them to LF.", file=file)
-        # Match the script's path in command position (`./backup.sh`), not as an argument (`sh ./backup.sh`).
-        as_command = rf"{_COMMAND_START}[\w./-]*/{re.escape(file.name)}(?![\w.])"
-        if not file.stat().st_mode & 0o111 and re.search(as_command, commands):
-            yield message("{file} is not executable, but a step runs it. Run `chmod +x` on it.", file=file)

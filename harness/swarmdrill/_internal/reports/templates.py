@@ -11,6 +11,8 @@ from swarmdrill._internal.base.messages import Message, from_stored_text, messag
 if TYPE_CHECKING:
     from jinja2 import Environment
 
+_BACKTICK_MASK = "\ufdd0"  # a noncharacter, which Unicode reserves for internal use
+
 
 @cache
 def create_environment(package: str, folder: str, language: str = "en") -> "Environment":
@@ -40,4 +42,9 @@ def create_environment(package: str, folder: str, language: str = "en") -> "Envi
 def _prose(text: str, language: str) -> str:
     from markupsafe import Markup, escape  # noqa: PLC0415  (only pages need it)
 
-    return Markup(re.sub("`([^`]+)`", r"<code>\1</code>", str(escape(translated(text, language)))))
+    if isinstance(text, Message):  # a backtick in a value such as `{step}` belongs to that value
+        code_values = {name: text.args[name] for name in re.findall(r"`\{(\w+)\}`", text.key)}
+        masked = {name: each.replace("`", _BACKTICK_MASK) for name, each in code_values.items() if type(each) is str}
+        text = Message(text.key, {**text.args, **masked})
+    html = re.sub("`([^`]+)`", r"<code>\1</code>", str(escape(translated(text, language))))
+    return Markup(html.replace(_BACKTICK_MASK, "`"))

@@ -12,6 +12,7 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 
 M = TypeVar("M", bound=BaseModel)
 FieldPath = tuple[str | int, ...]
+COMMAND_KEYS = ("run", "exec")  # the fields that hold a shell command
 _PathPredicate = Callable[[FieldPath], bool]
 
 
@@ -29,19 +30,45 @@ def validate_yaml(
     keeps its spelling, even if YAML reads it as a number. `empty_fields` are refused because they have no value.
     """
     problems = {key_path: _describe_empty_field(key_path) for key_path in empty_fields}
+    problems |= {key_path: describe_bare_tag(key_path) for key_path in file.texts if _loses_negation(file, key_path)}
     try:
         document = TypeAdapter(model).validate_python(_with_original_spelling(file.data, file, is_text_field))
     except ValidationError as failure:
         for error in failure.errors(include_url=False):
             # For an invalid key, pydantic adds a marker to the path.
             key_path = tuple(part for part in error["loc"] if part != "[key]")
-            if key_path not in problems or error["type"] == "extra_forbidden":  # "unknown" outranks "empty"
+            is_unknown = error["type"] == "extra_forbidden"
+            if is_unknown and file.is_empty(key_path) and file.is_in_braces(key_path):
+                problems[key_path] = _describe_split_value(key_path)
+            elif not is_unknown and file.is_empty(key_path):
+                problems[key_path] = _describe_empty_field(key_path)
+            elif is_unknown or key_path not in problems:  # "unknown" outranks "empty"
                 problems[key_path] = _describe_error(dict(error), key_path, (model, *nested_models))
     else:
         if not problems:
             return document
     lines = (file.error_at(key_path, problem).message for key_path, problem in problems.items())
     raise UsageProblem(message("{lines:lines}", lines=lines))
+
+
+def _loses_negation(file: YamlFile, key_path: FieldPath) -> bool:
+    """Return whether a command such as `! grep -q x log` would run without its `!`, and so mean the opposite."""
+    is_command = bool(key_path) and key_path[-1] in COMMAND_KEYS and not str(key_path[0]).startswith("x-")
+    return is_command and file.is_unquoted(key_path) and file.has_bare_tag(key_path)
+
+
+def describe_bare_tag(key_path: FieldPath) -> Message:
+    return message(
+        "{field}: YAML drops the ! at the start of this value. To keep it, put the whole value in quotes.",
+        field=".".join(map(str, key_path)),
+    )
+
+
+def _describe_split_value(key_path: FieldPath) -> Message:
+    return message(
+        "unknown field {name}. Inside braces, a comma starts the next field, so put a value with a comma in quotes.",
+        name=str(key_path[-1]),
+    )
 
 
 def _describe_empty_field(key_path: FieldPath) -> Message:

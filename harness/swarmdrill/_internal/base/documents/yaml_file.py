@@ -21,6 +21,8 @@ MAX_VALUES = 100_000  # counted with aliases expanded
 _TOO_MANY_VALUES = f"more than {MAX_VALUES:,} values, counting each use of an alias"
 _LINE_BREAKS = "\r\n\x85\u2028\u2029"
 _QUOTED_OR_COMMENT = re.compile(r""""(?:[^"\\]|\\.)*"|'[^']*'|\s#.*""")
+_BARE_TAG = re.compile(r"(?:&\S+\s+)?!\s")  # an anchor may come first
+_COMMENT = re.compile(r"[ \t]+#[^\n\0]*")  # PyYAML ends its buffer with NUL
 _BEFORE_VALUE = r"\s*(?:- +)*(?:[\w.-]+: +)?"  # indentation, list dashes and a key
 
 
@@ -148,6 +150,33 @@ class YamlFile:
             for depth in range(len(key_path) + 1):
                 index.setdefault(key_path[:depth], []).append(text)
         return index
+
+    @cached_property
+    def _nodes(self) -> Mapping[_KeyPath, Node]:
+        return {key_path: node for key_path, node, _ in _walk(self.root)} if self.root else {}
+
+    def is_unquoted(self, key_path: _KeyPath) -> bool:
+        node = self._nodes.get(key_path)
+        return isinstance(node, ScalarNode) and node.style is None
+
+    def is_empty(self, key_path: _KeyPath) -> bool:
+        """Return whether a key has no value at all, as opposed to `''` or `null`."""
+        return self.texts.get(key_path) == "" and self._nodes[key_path].tag == "tag:yaml.org,2002:null"
+
+    def is_in_braces(self, key_path: _KeyPath) -> bool:
+        parent = self._nodes.get(key_path[:-1])
+        return isinstance(parent, MappingNode) and bool(parent.flow_style)
+
+    def has_bare_tag(self, key_path: _KeyPath) -> bool:
+        """Return whether a value starts with `! `, which YAML takes for a tag and drops."""
+        start = self._nodes[key_path].start_mark
+        return bool(_BARE_TAG.match(start.buffer or "", start.pointer))
+
+    def comment_after(self, key_path: _KeyPath) -> str:
+        """Return the comment that ends an unquoted value, with the blanks before it; empty if there is none."""
+        end = self._nodes[key_path].end_mark
+        comment = _COMMENT.match(end.buffer or "", end.pointer)
+        return comment.group() if comment and self.is_unquoted(key_path) else ""
 
     def render_with_changes(self, changes: Mapping[_KeyPath, object]) -> str:
         """Return the document with new values at some paths. Other scalars keep their spelling and quotes."""
@@ -292,6 +321,12 @@ def suggest_fix(error: yaml.MarkedYAMLError) -> Message:
     braces = re.search(r"\{+ ?\.?\w[\w.]*(:?[-?][^\s{}]*)? ?\}+", line)  # such as {{.ID}} or ${NAME:-default}
     if is_misparsed and braces:
         return message("Put the value that contains {text} in quotes.", text=braces.group())
+    # Inside braces or brackets, these characters end an unquoted value, as in {exec: db.orders.count({})}.
+    follows_text = re.search(r"[^\s,\]}] *$", before_error)
+    if "parsing a flow" in (error.context or "") and character in "{[?" and follows_text:
+        return message("Put the value that contains {text} in quotes.", text=character)
+    if "scanning a quoted" in (error.context or "") and "end of stream" in problem:
+        return message("Close the quote. Inside braces, put a whole value with brackets or commas in quotes.")
     if "mapping values are not allowed" in problem and ": " in before_error:
         return message("Put a value that contains a colon and a space in quotes.")
     return NO_MESSAGE

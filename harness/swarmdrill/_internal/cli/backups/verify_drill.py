@@ -40,6 +40,7 @@ from swarmdrill._internal.judge.reasons import Cause, Reason, Severity, without_
 from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE, write_recordings
 from swarmdrill._internal.judge.wording import not_checked_lines
 from swarmdrill._internal.pipeline.job import Job
+from swarmdrill._internal.pipeline.request.doubtful_values import find_doubtful_values
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill, read_drill
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_nodes
 from swarmdrill._internal.pipeline.stacks.placement import lab_nodes
@@ -75,7 +76,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     else:
         formatting.print_lines(report.format_result(result, settings.reports_dir))
     findings = (message("{what}: {why}", what=each.id, why=each.text) for each in result.findings)
-    reasons = [*result.unknown_causes, *findings, *result.notes, *not_checked_lines(result.not_checked)]
+    reasons = [*result.unknown_causes, *findings, *result.assumptions, *result.notes]
+    reasons += not_checked_lines(result.not_checked)
     publish_verification(result.verdict, reasons, report.format_result(result, settings.reports_dir))
     return result.verdict.exit_status
 
@@ -105,6 +107,7 @@ def _check_arguments(arguments: argparse.Namespace) -> None:
 def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVerification:
     """Check the request, restore the backup, and return `result` filled in. Raises UsageProblem."""
     original_drill = read_drill(arguments.drill, check_files=False)
+    output.print_warnings([*find_doubtful_values(original_drill)])
     drill = request.isolated_drill(original_drill, find_image_archives(arguments))
     drill_with_secrets = request.with_real_variables(drill, arguments.env, process_environment())
     settings = with_custom_engine(derive_settings(drill, arguments), with_drill_options(drill, arguments))
@@ -237,5 +240,6 @@ def _with_judgement(result: DrillVerification, judgement: Judgement) -> DrillVer
         findings=findings,
         unknown_causes=judgement.unknown_causes,
         not_checked=judgement.not_checked,
+        assumptions=judgement.assumptions,
         advice={each.cause.value: advice_for(each.cause) for each in without_warnings(judgement.findings)},
     )

@@ -571,6 +571,8 @@ _PROCEDURE_MODELS = (Step, Probe, Data, Query, JudgeSection, Targets)
 # The keys whose values keep their spelling: 2024.10 and 007 are numbers to YAML.
 _TEXT_KEYS = {"stdin", "contains", "equals", "engine", "daemon_json", "volume"}
 _TEXT_LISTS = {"volumes", "binds", "exclude", "ignore"}
+# An empty value at or below these keys drops no check, so it counts as omitted and only gets a warning.
+_SETUP_KEYS = {"lab", "stack", "procedure"}
 
 
 def _is_text_field(key_path: _KeyPath) -> bool:
@@ -581,9 +583,9 @@ def _is_text_field(key_path: _KeyPath) -> bool:
 
 
 def _find_empty_values(file: YamlFile) -> Iterator[_KeyPath]:
-    """Yield the key path of each missing value (it would count as omitted) and blank probe check (it always passes)."""
+    """Yield the key path of each missing value that would drop a check, and blank probe check (it always passes)."""
     for key_path, text in file.texts.items():  # each value as it is spelled in the file
-        if str(key_path[0]).startswith("x-"):
+        if str(key_path[0]).startswith("x-") or key_path[0] in _SETUP_KEYS:
             continue
         is_probe_check = key_path[0] == "probes" and key_path[2:] in (("contains",), ("exec",))  # probes[N].KEY
         is_blank = not (text.strip() if key_path[-1] == "exec" else text)  # spaces are a valid `contains`
