@@ -122,6 +122,8 @@ class NodeSection(_Section):
 
     hostname: fields.Text | None = None
     """The production host that this node represents."""
+    role: Literal["manager", "worker"] | None = None
+    """That host's role in production. Without it, the verdict lists the role as an assumption."""
     labels: dict[str, fields.Text] = {}
     attributes: dict[_Attribute, fields.Text] = {}
     """Other constraint keys, such as `engine.labels.zone`. They are emulated with node labels."""
@@ -194,6 +196,13 @@ class LabSection(_Section):
     def _allows_only_if_isolated(self) -> "LabSection":
         if self.allow and not self.is_isolated:
             raise ValueError("allow needs network: isolated")
+        return self
+
+    @model_validator(mode="after")
+    def _has_matching_roles(self) -> "LabSection":
+        for name, node in self.nodes.items():
+            if node.role and not name.startswith(node.role):
+                raise ValueError(f"{name} cannot be a {node.role}; move its entry to a node such as {node.role}1")
         return self
 
     @model_validator(mode="after")
