@@ -68,6 +68,33 @@ class Cause(StrEnum):
             "others. Never force a new cluster while autolock is on."
         ),
     )
+    GRACE_PERIOD_IGNORED = (
+        "grace-period-ignored",
+        Severity.WARNING,
+        "The steps stopped Docker under a task whose `stop_grace_period` is longer than Docker waits.",
+        message(
+            "With production's data, the task may need that time to save. Let it end before you stop Docker, for "
+            "example by scaling its service to 0, or stop Docker only on a node that does not run it."
+        ),
+    )
+    TASK_KILLED = (
+        "task-killed",
+        Severity.WARNING,
+        "A task with a writable volume or bind mount was killed while the steps ran.",
+        message(
+            "Whatever it had not saved is lost. Let the task end before you stop Docker, and check that it handles "
+            "its stop signal within its stop_grace_period."
+        ),
+    )
+    IMAGE_REPLACED = (
+        "image-replaced",
+        Severity.WARNING,
+        "After the restore, a service runs another image than the one that was supplied to the lab.",
+        message(
+            "The verdict is about that other image. If a step deploys or pulls the tag, push the supplied image to "
+            "the registry first, or give it a tag of its own."
+        ),
+    )
     STEP_FAILED = (
         "step-failed",
         Severity.LOSS,

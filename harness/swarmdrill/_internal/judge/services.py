@@ -67,6 +67,17 @@ def is_deployed(service: Service, stable_seconds: float = 0) -> bool:
     return len(stable_tasks(service, max(watch_seconds, stable_seconds))) >= service.scheduled
 
 
+def never_ran(service: Service) -> bool:
+    """Whether a service that is meant to run has neither a stable task nor one that finished its work."""
+    should_have_tasks = service.mode == "global" or (service.mode == "replicated" and service.wanted > 0)
+    return should_have_tasks and not service.completed and not stable_tasks(service, min_seconds=0)
+
+
+def fails_to_start(service: Service) -> bool:
+    """Whether a service never ran although it got tasks. A global service gets none without an eligible node."""
+    return never_ran(service) and bool(service.wanted or service.crashed or service.error)
+
+
 def compare_service(
     name: str, baseline_service: Service, service: Service, baseline: Baseline, observation: Observation
 ) -> Iterator[Reason | NotChecked]:
@@ -82,9 +93,11 @@ def compare_service(
         return
     finished_slots = {task.slot for task in finished_normally}
     expected = [task for task in stable_tasks(baseline_service, min_seconds=0) if task.slot not in finished_slots]
-    should_have_tasks = baseline_service.wanted or baseline_service.mode == "global"
-    if should_have_tasks and not expected and not finished_normally:  # it never worked, so no task is expected below
-        yield NotChecked(f"service/{name}", message("It had no stable task in the baseline"))
+    if never_ran(baseline_service) and not finished_normally:  # so no task is expected below
+        why = message("It had no stable task in the baseline")
+        if baseline_service.error:
+            why = message("{what}: {why}", what=why, why=baseline_service.error)
+        yield NotChecked(f"service/{name}", why)
     stable = stable_tasks(service, baseline.stable_seconds)
     if shortfall := _find_shortfall(baseline_service, expected, stable, baseline, observation):
         quit_early = bool(service.completed) and not finished_normally  # a server exited 0

@@ -5,9 +5,10 @@ from dataclasses import dataclass, field
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.faults.names import Fault
-from swarmdrill._internal.judge.observation import PROBE_SERVICE, Observation, ProbeResult
+from swarmdrill._internal.judge.observation import PROBE_SERVICE, Observation, ProbeResult, Service
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
+from swarmdrill._internal.judge.services import never_ran
 from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
@@ -145,6 +146,14 @@ class Deployment:
     required_responses: Mapping[str, int] = field(default_factory=dict)  # how many nodes must answer each probe
     image_ids: Mapping[str, str] = field(default_factory=dict)  # by image name
     canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
+
+    @property
+    def services_that_never_ran(self) -> dict[str, Service]:
+        """The services that did not work even in the baseline, by name. Stand-ins are left out."""
+        stacks = self.context.request.stacks
+        stand_ins = {f"{name}_{key}" for name, stack in stacks.items() for key in stack.adaptation.stand_ins}
+        services = self.baseline.services or {}
+        return {name: each for name, each in sorted(services.items()) if never_ran(each) and name not in stand_ins}
 
     def read_probes(self) -> dict[str, ProbeResult]:
         return probe_counts.probe_results(self.context.monitor.fresh_samples(), self.required_responses)

@@ -139,7 +139,8 @@ class DrillOutcome:
         images: the image ids of the user's services, by image name.
         assumptions: what the lab supplied that a real disaster would not.
         unproven: the listed data that the disaster destroyed and whose restore was not checked.
-        step_errors: the errors that the steps printed, if there is a finding or a doubt that they may explain.
+        step_errors: the errors that the steps printed.
+        never_ran: the services that did not work even before the first backup.
         transcript: the name of the file in the reports directory that has every command and its output.
     """
 
@@ -169,6 +170,7 @@ class DrillOutcome:
     unproven: Sequence[RedactedText] = ()
     step_errors: Sequence[StepErrors] = ()
     transcript: str = ""
+    never_ran: Sequence[RedactedText] = ()
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

@@ -11,7 +11,7 @@ from swarmdrill._internal.cli.certify.pass_summary import summarize_pass
 from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.commands.certify.certificate import faults, files, sentences
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
-from swarmdrill._internal.commands.certify.certificate.explanation import explain_findings
+from swarmdrill._internal.commands.certify.certificate.explanation import explain_findings, summarize_step_errors
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import coverage_lines, not_checked_lines
@@ -89,7 +89,11 @@ def removed_disasters_message(disasters: Sequence[DisasterName]) -> Message:
 def _detail_lines(certificate: Certificate, result: DisasterResult) -> Iterator[Message]:
     yield from (message("cause: {why}", why=cause) for cause in result.unknown_causes)
     reasons = (each for each in certificate.reasons if each.disaster == result.disaster)
-    yield from explain_findings(reasons, result.step_errors)
+    if result.verdict is DrillVerdict.RESTORES:
+        yield from explain_findings(reasons, step_errors=())
+        yield from summarize_step_errors(result.step_errors)
+    else:
+        yield from explain_findings(reasons, result.step_errors)
     # An unchecked item gets its own line below, so leave it out of the coverage lines.
     unchecked = {each.what for each in result.not_checked}
     rows = [

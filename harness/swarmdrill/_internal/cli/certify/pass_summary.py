@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from swarmdrill._internal.base.messages import Message, from_stored_text, join_messages, message, quoted
 from swarmdrill._internal.commands.certify.certificate import faults, sentences
 from swarmdrill._internal.commands.certify.certificate.document import STAND_IN_CAVEAT, Certificate
+from swarmdrill._internal.commands.certify.certificate.explanation import summarize_step_errors
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.faults.names import CheckStatus
 from swarmdrill._internal.judge.results import Coverage, CoverageRow
@@ -26,8 +27,9 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     substitutions = [message("substituted: {what}", what=substituted)] if certificate.substitutions else []
     assumptions = [*map(quoted, certificate.assumptions)]
     warnings = [*_list_warnings(certificate)]
+    errors = [*summarize_step_errors(each for result in certificate.disasters for each in result.step_errors)]
     # Assumptions and warnings can each shrink to one line, and outages can be dropped. Everything else is always shown.
-    minimum_lines = [*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]]
+    minimum_lines = [*results, *errors, *gaps, *substitutions, *assumptions[:1], *warnings[:1]]
     spare_lines = MAX_LINES - len(minimum_lines)  # these go to outages, then to warnings, then to assumptions
     outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
     spare_lines -= len(outages)
@@ -35,13 +37,14 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     spare_lines -= len(warning_lines[1:])  # the first one is among the minimum lines
     if len(assumptions) > 1 + spare_lines:  # join all that do not fit into one last line
         assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
-    return [*results, *outages, *assumptions, *substitutions, *warning_lines, *gaps]
+    return [*results, *outages, *assumptions, *substitutions, *warning_lines, *errors, *gaps]
 
 
 def _describe_passed_faults(certificate: Certificate) -> Iterator[Message]:
     if report := certificate.faults:  # disruptions of the backup, from `--fault` or the drill file
         passed = [fault.value for fault in report.table() if faults.overall_status(report, fault) is CheckStatus.HOLDS]
-        yield message("faults passed: {names:,}", names=passed)
+        if passed:
+            yield message("faults passed: {names:,}", names=passed)
 
 
 def _list_warnings(certificate: Certificate) -> Iterator[tuple[Message, Message]]:

@@ -8,6 +8,7 @@ from swarmdrill._internal.cli.certify.output import removed_disasters_message, s
 from swarmdrill._internal.cli.command_result import CommandResult, format_json
 from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
+from swarmdrill._internal.commands.certify.certificate.explanation import summarize_step_errors
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity, causal_rank
 from swarmdrill._internal.judge.wording import not_checked_lines
 from swarmdrill._internal.pipeline.preflight import Preflight
@@ -61,6 +62,8 @@ def _caveat_lines(certificate: Certificate) -> Iterator[str]:
         warnings = [each for each in warnings if each.id != Cause.QUORUM_LOST]
     warning_texts = map(sentences.describe_reason, warnings)
     yield from dict.fromkeys(message("warning: {reason}", reason=each) for each in warning_texts)
+    passed = (each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES)
+    yield from summarize_step_errors(errors for each in passed for errors in each.step_errors)
     yield from (message("{disaster}: not tested in this run", disaster=each.value) for each in certificate.left_out)
     yield from dict.fromkeys(line for each in certificate.disasters for line in not_checked_lines(each.not_checked))
     if fault_report := certificate.faults:

@@ -64,6 +64,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     """
     context = DrillContext.create(request, cluster, client)
     drill = None  # stays None if the deployment fails
+    deployment = Deployment(context)
     doubts: list[Message] = []
     context.monitor.requests_per_second = _PROBES_PER_SECOND
     try:
@@ -84,7 +85,8 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     assumptions = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
     judgement = judge_faults(recording)
     _trace_results(judgement)
-    return FaultOutcome(FaultReport.from_judgement(judgement, disaster, assumptions), recording.dump())
+    report = FaultReport.from_judgement(judgement, disaster, assumptions)
+    return FaultOutcome(replace(report, never_ran=tuple(deployment.services_that_never_ran)), recording.dump())
 
 
 def _trace_results(judgement: FaultJudgement) -> None:

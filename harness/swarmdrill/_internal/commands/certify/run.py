@@ -3,6 +3,7 @@
 import hashlib
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 
@@ -14,7 +15,6 @@ from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth, fin
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS, downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import (
-    INHERENT_CAUSES,
     Cause,
     DrillVerdict,
     Reason,
@@ -40,10 +40,13 @@ from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
+from swarmdrill._internal.pipeline.task_stops import checking_task_stops
 
 CANARY_WRITE_SECONDS = 30
 # After these disasters the managers still run, with a newer swarm state that the restore must replace.
 _DISASTERS_KEEPING_SWARM_STATE = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BAD_UPDATE)
+# After these, tasks have no data left that an abrupt stop could harm.
+_DISASTERS_DESTROYING_DATA = (Disaster.VOLUMES_LOST, Disaster.EVERYTHING_LOST)
 
 
 def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, client: Machine) -> DrillOutcome:
@@ -77,10 +80,14 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
 
 def _run_both_backups(deployment: Deployment) -> bool:
     """Run the backup twice, and return whether the swarm still has a leader. Without one, there is no second run."""
-    first = run_backup(deployment, 1, download=False, state_before=deployment.baseline.state)
+    with checking_task_stops(deployment, "backup"):
+        first = run_backup(deployment, 1, download=False, state_before=deployment.baseline.state)
     if not first.has_leader:
         return False
-    second = run_backup(deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after)
+    with checking_task_stops(deployment, "backup"):
+        second = run_backup(
+            deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after
+        )
     return second.has_leader
 
 
@@ -107,9 +114,14 @@ def _restore(
 ) -> restore.RestoreResult:
     reported = restore.failure_keys_blamed_on_backups(deployment.context.journal)  # not to be reported again
     state_survives = disaster in _DISASTERS_KEEPING_SWARM_STATE
-    return restore.run_restore(
-        deployment, restore_point, managers_run_newer_state=state_survives, disaster=disaster, reported_keys=reported
-    )
+    with nullcontext() if disaster in _DISASTERS_DESTROYING_DATA else checking_task_stops(deployment, "restore"):
+        return restore.run_restore(
+            deployment,
+            restore_point,
+            managers_run_newer_state=state_survives,
+            disaster=disaster,
+            reported_keys=reported,
+        )
 
 
 def _measure_and_check_targets(
@@ -221,8 +233,6 @@ def _build_outcome(
         doubts.append(message("Strict mode requires evidence for {names:,}", names=[each.subject for each in unproven]))
     evidence = EvidenceCollector(context, read_engine_logs(context.cluster), engine_activity)
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
-    # An inherent cause, such as a cold backup's loss of quorum, is expected and needs no step output to explain it.
-    needs_explanation = doubts or any(each.cause not in INHERENT_CAUSES for each in findings)
     return DrillOutcome(
         disaster=disaster,
         verdict=derive_verdict(findings, doubts),
@@ -258,5 +268,6 @@ def _build_outcome(
         only_in_state=tuple(find_objects_only_in_state(deployment.baseline.state, context.request.stacks)),
         assumptions=tuple(journal.assumptions),
         unproven=tuple(each.subject for each in unproven),
-        step_errors=collect_step_errors(context.step_runner.runs, findings) if needs_explanation else (),
+        step_errors=collect_step_errors(context.step_runner.runs, findings),
+        never_ran=tuple(deployment.services_that_never_ran),
     )

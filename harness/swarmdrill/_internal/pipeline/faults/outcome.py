@@ -77,6 +77,8 @@ class FaultReport:
     """The listed data that the disaster did not destroy, so that no restore proves its backup."""
     unproven: Sequence[RedactedText] = ()
     """The listed data that the disaster destroyed and whose restore was not checked."""
+    never_ran: Sequence[RedactedText] = ()
+    """The services that did not work even before the first backup."""
 
     @classmethod
     def from_judgement(

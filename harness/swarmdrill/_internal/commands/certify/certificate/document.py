@@ -14,7 +14,7 @@ import swarmdrill
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.base.statistics import wilson_interval
-from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STATEMENT, NO_FAULTS_CAVEAT
+from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STATEMENT, NO_FAULTS_CAVEAT, count_unchecked
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.reasons import DrillVerdict, worst_verdict
@@ -41,9 +41,12 @@ RECREATION_CAVEATS = (
     message("The contents of recreated secrets that no container uses."),
     message("Network subnets, service addresses and join tokens, which are allocated again."),
 )
+_COVERAGE_CAVEAT = message("Volumes, bind mounts and images that the coverage table does not show as restored.")
+# This takes its place in a run of faults only, which has no coverage table.
+_UNLISTED_DATA_CAVEAT = message("Images, and the volumes and bind mounts that `data` does not list.")
 GENERAL_CAVEATS = (
     message("Whether your real backups run and are readable. Test one with `swarmdrill verify`."),
-    message("Volumes, bind mounts and images that the coverage table does not show as restored."),
+    _COVERAGE_CAVEAT,
     message("Cluster volumes (CSI)."),
     message("Timings on your own hardware and network. These were measured in the lab."),
 )
@@ -98,9 +101,11 @@ class DisasterResult:
     unproven: Sequence[Text] = ()
     """The listed data that the disaster destroyed and whose restore was not checked."""
     step_errors: Sequence[outcome.StepErrors] = ()
-    """The errors that the steps printed in the trial with the worst verdict. Empty if there is nothing to explain."""
+    """The errors that the steps printed in the trial with the worst verdict, even if it passed."""
     transcript: str = ""
     """The name of that trial's transcript in the reports directory."""
+    never_ran: Sequence[Text] = ()
+    """The services that did not work even before the first backup, so that the verdict does not cover them."""
 
     @property
     def pass_rate_interval(self) -> tuple[float, float]:
@@ -154,6 +159,14 @@ class Certificate:
     """The result of testing the faults; null if none was tested."""
     faults_left_out: Sequence[Fault] = ()
     """The faults of the drill that were not tested this time."""
+
+    @property
+    def gaps(self) -> list[Message]:
+        """The requested parts that did not run. Every headline has them beside the verdict."""
+        never_ran = {name for result in self.disasters for name in result.never_ran}
+        never_ran.update(self.faults.never_ran if self.faults else ())
+        gaps = [message("never ran: {names:,}", names=sorted(never_ran))] if never_ran else []
+        return [*gaps, *count_unchecked(self.faults)] if self.faults else gaps
 
 
 CERTIFICATE_ADAPTER: TypeAdapter[Certificate] = TypeAdapter(Certificate)
@@ -213,12 +226,18 @@ def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport
         return replace(certificate, does_not_prove=(*certificate.does_not_prove, NO_FAULTS_CAVEAT))
     verdict = worst_verdict([report.verdict, *(each.verdict for each in certificate.disasters)])
     disaster_statements = certificate.proves if certificate.disasters else ()  # a run may test only faults
+    caveats = list(certificate.does_not_prove)
+    if not certificate.disasters:
+        caveats = [_UNLISTED_DATA_CAVEAT if each == _COVERAGE_CAVEAT else each for each in caveats]
+    if others := [each.value for each in Fault if each not in tested]:
+        caveats.append(message("Faults not tested in this run: {faults:,}.", faults=others))
     return replace(
         certificate,
         verdict=verdict,
         proves=(*disaster_statements, FAULTS_STATEMENT) if verdict is DrillVerdict.RESTORES else (),
         assumptions=tuple(dict.fromkeys((*certificate.assumptions, *report.assumptions))),
         unproven=tuple(dict.fromkeys((*certificate.unproven, *report.unproven))),
+        does_not_prove=tuple(caveats),
         faults=report,
     )
 
@@ -230,7 +249,8 @@ def _summarize_trials(
     completed = [each for each in outcomes if each.disaster == disaster]
     last_trial = completed[-1] if completed else DrillOutcome(disaster, DrillVerdict.UNKNOWN)
     verdicts = [each.verdict for each in completed]
-    worst_trial = next((each for each in completed if each.verdict is worst_verdict(verdicts)), last_trial)
+    worst_trials = [each for each in completed if each.verdict is worst_verdict(verdicts)]
+    worst_trial = max(worst_trials, key=lambda each: bool(each.step_errors), default=last_trial)
     causes = [cause for each in completed for cause in each.unknown_causes]
     if len(completed) < trial_count:  # a trial whose lab broke has no outcome
         verdicts.append(DrillVerdict.UNKNOWN)
@@ -262,6 +282,7 @@ def _summarize_trials(
         unproven=tuple(dict.fromkeys(name for each in completed for name in each.unproven)),
         step_errors=worst_trial.step_errors,
         transcript=worst_trial.transcript,
+        never_ran=tuple(dict.fromkeys(name for each in completed for name in each.never_ran)),
     )
 
 

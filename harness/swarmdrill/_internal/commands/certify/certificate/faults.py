@@ -52,6 +52,7 @@ def combine_reports(
         assumptions=tuple(dict.fromkeys(line for each in reports for line in each.assumptions)),
         not_exercised=tuple(dict.fromkeys(name for each in reports for name in each.not_exercised)),
         unproven=tuple(dict.fromkeys(name for each in reports for name in each.unproven)),
+        never_ran=tuple(dict.fromkeys(name for each in reports for name in each.never_ran)),
     )
 
 
@@ -62,6 +63,19 @@ def overall_status(report: FaultReport, fault: Fault) -> CheckStatus:
         statuses.add(CheckStatus.UNKNOWN)
     worst_first = (CheckStatus.VIOLATED, CheckStatus.UNKNOWN, CheckStatus.HOLDS)
     return next((each for each in worst_first if each in statuses), CheckStatus.NOT_CHECKED)
+
+
+def count_unchecked(report: FaultReport) -> Iterator[Message]:
+    """Say how many of the requested faults were skipped, and how many passed without all of their checks."""
+    table = report.table()
+    statuses = {fault: overall_status(report, fault) for fault in table}
+    skipped = [fault for fault in table if statuses[fault] is CheckStatus.NOT_CHECKED]
+    passed = [fault for fault in table if statuses[fault] is CheckStatus.HOLDS]
+    partial = [fault for fault in passed if CheckStatus.NOT_CHECKED in table[fault].values()]
+    if skipped:
+        yield message("{count} of {total} faults not checked", count=len(skipped), total=len(table))
+    if partial:
+        yield message("{count} of {total} faults partly checked", count=len(partial), total=len(table))
 
 
 def all_findings(report: FaultReport) -> list[FaultFinding]:

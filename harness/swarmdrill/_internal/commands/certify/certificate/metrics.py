@@ -34,7 +34,7 @@ def write(
         "disaster_verdict", "1 for the last verdict of each disaster, 0 for the others", "disaster", "verdict"
     )
     rto = gauge("rto_seconds", "Time from the first restore step until users were served", "disaster")
-    rpo = gauge("rpo_seconds", "Age of the last restored change", "disaster")
+    rpo = gauge("rpo_seconds", "Age of the last restored change to the swarm state", "disaster")
     Gauge(f"{_PREFIX}_problems", "Certificates that were changed or are missing", registry=registry).set(problem_count)
     for each in certificates:
         last_run.labels(each.name).set(each.issued.timestamp())

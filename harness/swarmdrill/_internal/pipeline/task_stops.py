@@ -1,0 +1,91 @@
+"""Read how tasks with data or a long grace period ended during a backup or a restore."""
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from datetime import datetime
+from itertools import chain
+from typing import Literal
+
+from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.judge.data_model import Store
+from swarmdrill._internal.judge.reasons import Reason
+from swarmdrill._internal.judge.task_stops import DOCKER_STOP_SECONDS, WatchedTask, check_task_stop
+from swarmdrill._internal.lab.swarm.api.lists import ListEndpoint
+from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.replies import DaemonError
+from swarmdrill._internal.pipeline.context import Deployment
+from swarmdrill._internal.pipeline.data.containers import running_containers
+
+
+@contextmanager
+def checking_task_stops(deployment: Deployment, phase: Literal["backup", "restore"]) -> Iterator[None]:
+    """Add warnings to the journal about the backup or restore that the block runs, once for each service and node.
+
+    A node that cannot be read is skipped, because the drill's other checks report it.
+    """
+    context, journal = deployment.context, deployment.context.journal
+    grace_periods = _long_grace_periods(deployment)
+    stores = [each for each in context.data_tracker.baseline.stores if _holds_data(each)]
+    machines = context.cluster.machines if grace_periods or stores else ()
+    tasks = context.cluster.on_each(lambda machine: [*_list_tasks(machine, grace_periods, stores)], machines)
+    yield
+    began_at = journal.backups[-1].started_at if phase == "backup" else journal.recovery_times[-1].began
+
+    def check(machine: Machine) -> list[Reason]:
+        warnings: list[Reason] = []
+        with suppress(LabBroken):
+            log = machine.saved_log()
+            for task in tasks[machine.name]:
+                warnings += check_task_stop(_with_exit(task, machine), log, phase, began_at)
+        return warnings
+
+    warnings_by_machine = context.cluster.on_each(check, [each for each in machines if tasks[each.name]])
+    for warning in chain.from_iterable(warnings_by_machine.values()):
+        if all(each.key != warning.key for each in journal.findings):
+            journal.findings.append(warning)
+
+
+def _holds_data(store: Store) -> bool:
+    is_system_bind = store.kind == "bind" and bool(store.unsupported)  # such as Docker's socket
+    return store.policy != "excluded" and not is_system_bind
+
+
+def _long_grace_periods(deployment: Deployment) -> dict[str, float]:
+    """Return the grace periods that are longer than Docker's default, in seconds by service."""
+    state = deployment.baseline.state
+    periods = {}
+    for service in state.objects_with_prefix("service/") if state else ():
+        task_template = service.fields.get("Spec", {}).get("TaskTemplate", {})
+        seconds = task_template.get("ContainerSpec", {}).get("StopGracePeriod", 0) / 1e9
+        if seconds > DOCKER_STOP_SECONDS:
+            periods[service.name] = seconds
+    return periods
+
+
+def _list_tasks(machine: Machine, grace_periods: Mapping[str, float], stores: list[Store]) -> Iterator[WatchedTask]:
+    with suppress(DaemonError, LabBroken):
+        for container in running_containers(machine):
+            writable = tuple(each.name for each in stores if (mount := container.mount_of(each)) and mount.writable)
+            if container.service and (writable or container.service in grace_periods):
+                grace_seconds = grace_periods.get(container.service, DOCKER_STOP_SECONDS)
+                yield WatchedTask(container.service, machine.name, container.id, grace_seconds, writable)
+
+
+def _with_exit(task: WatchedTask, machine: Machine) -> WatchedTask:
+    """Add how the task ended, if its engine still has the stopped container."""
+    endpoint = ListEndpoint(f"container inspect {task.container_id}", f"/containers/{task.container_id}/json", {})
+    try:
+        (container,) = machine.engine.listed(endpoint, why=message("list the node's task containers")).documents()
+    except DaemonError:
+        return task
+    state = container["State"]
+    if state["Status"] != "exited":
+        return task
+    return replace(
+        task,
+        ended_at=datetime.fromisoformat(state["FinishedAt"]).timestamp(),
+        exit_code=state["ExitCode"],
+        docker_waits_seconds=container["Config"].get("StopTimeout") or DOCKER_STOP_SECONDS,
+    )
