@@ -4,6 +4,7 @@ errors come back, what is printed, and what gets signed.
 
 import hashlib
 import json
+import os
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -79,6 +80,29 @@ def test_results_and_errors_return_and_only_verbose_shows_pytest(workers, is_ver
     assert result.stdout.endswith("['tar'] ['OSError: disk full']\n"), result.stdout + result.stderr
     for noise in ("test session starts", "raise OSError", "lab.py"):
         assert (noise in result.stdout + result.stderr) == is_verbose
+
+
+@pytest.mark.session
+@pytest.mark.parametrize("workers", ["0", "1"])
+def test_job_ignores_pytest_variables_configuration_and_plugins(workers, tmp_path):
+    """Each of these alone would stop the session or deselect its tests."""
+    Path("lab.py").write_text(SCENARIO)
+    Path("pytest.toml").write_text('[pytest]\naddopts = ["--cov=shop"]\n')
+    Path("conftest.py").write_text("stack = 1 / 0")
+    Path("rival.py").write_text("1 / 0")
+    Path("rival-1.dist-info").mkdir()
+    Path("rival-1.dist-info/METADATA").write_text("Name: rival\nVersion: 1\n")
+    Path("rival-1.dist-info/entry_points.txt").write_text("[pytest11]\nrival = rival\n")
+    Path("plan.json").write_text('{"tests": [{"selector": "another"}]}')
+    environment = os.environ | {
+        "PYTHONPATH": str(tmp_path),
+        "PYTEST_ADDOPTS": "-m unit",
+        "PYTEST_PLUGINS": "absent",
+        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+        "ALLURE_TESTPLAN_PATH": "plan.json",
+    }
+    result = subprocess.run([sys.executable, "-c", COMMAND, workers], env=environment, capture_output=True, text=True)
+    assert result.stdout.endswith("['tar'] ['OSError: disk full']\n"), result.stdout + result.stderr
 
 
 def test_ctrl_c_is_an_interruption_without_a_traceback():

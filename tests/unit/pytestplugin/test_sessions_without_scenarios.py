@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes import QUICK_SESSION, STARTUP
+from fakes import QUICK_SESSION, ROOT, STARTUP
 from fakes.pytest_runs import drill
 from swarmdrill._internal.base.settings import OPTIONS
 
@@ -258,3 +258,65 @@ def test_cluster_without_scenario_is_rejected_in_a_parallel_session(tmp_path: Pa
     (tmp_path / "spy.py").touch()
     text = run_pytest(tmp_path, *LOAD_PLUGIN, "-n1").stdout
     assert re.search("^E .*: in a parallel session, only a @scenario can use a cluster", text, re.MULTILINE), text
+
+
+TESTS_WITH_LAZY_OBJECTS = """
+class Lazy:
+    def __init__(self):
+        self.lookups = []
+
+    def __getattr__(self, name):
+        self.lookups.append(name)
+        raise RuntimeError("working outside of request context")
+
+request, test_client = Lazy(), Lazy()
+
+def test_it():
+    print(request.lookups)
+"""
+
+
+def test_lazy_objects_in_a_test_module_are_left_alone(project: Path) -> None:
+    (project / "test_plain.py").write_text(TESTS_WITH_LAZY_OBJECTS)
+    result = run_pytest(project, *LOAD_PLUGIN, "-s")
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert without_timings(result.stdout) == without_timings(run_pytest(project, "-p", "no:swarmdrill", "-s").stdout)
+
+
+def test_no_variable_affects_a_session_without_scenarios(project: Path) -> None:
+    sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "harness").rglob("*.py"))
+    names = {*re.findall(r"SWARMDRILL_[A-Z_]+", sources), *(option.environment_variable for option in OPTIONS)}
+    variables = dict.fromkeys(names, "absent/../nonsense")
+    test = f"import os\ndef test_environment(): assert {variables}.items() <= dict(os.environ).items()\n"
+    (project / "test_environment.py").write_text(test)
+    before = set(project.rglob("*"))
+    result = run_pytest(project, *LOAD_PLUGIN, "--junitxml=junit.xml", **variables)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert set(project.rglob("*")) == {*before, project / "junit.xml"}
+
+
+SCENARIO = """
+from swarmdrill.api import scenario
+
+@pytest.mark.parametrize("role", ["leader", "follower"])
+@scenario(id="ours", title="Ours")
+def test_ours(role): ...
+"""
+
+
+def test_repeat_expands_only_the_cases_of_scenarios(project: Path) -> None:
+    (project / "test_plain.py").write_text(TESTS_WITH_OWN_FIXTURES + SCENARIO)
+    cases = [
+        f"test_plain.py::{name}" for name in ("test_plain[one]", "test_ours[leader]", "test_ours[follower-trial2]")
+    ]
+    result = run_pytest(project, *LOAD_PLUGIN, "--collect-only", "-q", *cases, SWARMDRILL_REPEAT="2")
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert re.findall(r"::\w+\[(.*)\]", result.stdout) == ["one", "leader-trial1", "leader-trial2", "follower-trial2"]
+
+
+def test_parallel_session_ignores_the_scenarios_in_a_virtual_environment(project: Path) -> None:
+    (project / "env/lib").mkdir(parents=True)
+    (project / "env/pyvenv.cfg").touch()
+    (project / "env/lib/test_installed.py").write_text(SCENARIO)
+    result = run_pytest(project, *LOAD_PLUGIN, "-n1", SWARMDRILL_CLAIMS="absent.toml")
+    assert result.returncode == 0, result.stdout + result.stderr

@@ -15,7 +15,8 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import batches, command_result
-from swarmdrill._internal.cli.scenarios.arguments import DISABLE_HYPOTHESIS_OPTION, pytest_arguments
+from swarmdrill._internal.cli.pytest_isolation import hiding_pytest_variables, options_blocking_other_plugins
+from swarmdrill._internal.cli.scenarios.arguments import job_arguments
 from swarmdrill._internal.cli.scenarios.drill import ExitStatusPlugin
 from swarmdrill._internal.judge import recording
 from swarmdrill._internal.pipeline.job import JOB_PLUGIN_NAME, Job
@@ -54,14 +55,13 @@ def run_job(
     owned_files.remove_documents(settings.reports_dir, [recording.OBSERVATIONS_FILE])
     verbosity = ("-v",) if getattr(arguments, "verbose", False) else _QUIET_OPTIONS
     command_line = batches.command_line_option(arguments)
-    argv = [_LOAD_JOB_PLUGIN, DISABLE_HYPOTHESIS_OPTION, f"-n{workers}", *verbosity, command_line]
-    argv += map(str, (scenario, *more_scenarios))
+    argv = [_LOAD_JOB_PLUGIN, *options_blocking_other_plugins(), f"-n{workers}", *verbosity, command_line]
     status_plugin = ExitStatusPlugin()
     is_stdout_reserved = getattr(arguments, "json", False) and not getattr(arguments, "quiet", False)
     redirection = command_result.redirected_stdout() if is_stdout_reserved else nullcontext()
     plugins = [status_plugin, PluginRegistration(JOB_PLUGIN_NAME, job)]
-    with redirection, command_result.hiding_job_summary():
-        exit_code = pytest.main(pytest_arguments(argv, {}, settings, scenario), plugins=plugins)
+    with redirection, command_result.hiding_job_summary(), hiding_pytest_variables():
+        exit_code = pytest.main(job_arguments(argv, settings, [scenario, *more_scenarios]), plugins=plugins)
     return status_plugin.exit_status(exit_code)
 
 

@@ -22,6 +22,7 @@ from swarmdrill._internal.pytestplugin.items import (
     uses_chosen_procedure,
 )
 from swarmdrill._internal.pytestplugin.markers import CASE_MARKER, MARKER
+from swarmdrill._internal.pytestplugin.options import option_origins
 from swarmdrill._internal.pytestplugin.session import (
     claims_file,
     converting_usage_problems,
@@ -51,10 +52,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", f"{MARKER}(about): a drill; set by markers.scenario")
     config.addinivalue_line("markers", f"{CASE_MARKER}(about): one case of a drill; set by markers.case")
     _record_shard_attempt(config)
-    # Do this before importing any test file, which may refer to the user's claims.
-    user_claims = claims_file(config)
-    if user_claims != locations.user_claims_file():
-        locations.set_user_claims_file(user_claims)
+    _export_claims_file(config)  # before any test file is imported, because it may refer to the user's claims
     if any(config.getoption(option.dest) is not None for option in OPTIONS):
         settings_of(config)  # raises if the settings are invalid
     project_conftest.load(config)
@@ -62,6 +60,13 @@ def pytest_configure(config: pytest.Config) -> None:
         from swarmdrill._internal.pytestplugin import drill  # noqa: PLC0415  (it loads the lab, and every report)
 
         drill.begin_drill(config)
+
+
+def _export_claims_file(config: pytest.Config) -> None:
+    """Put the claims file in the environment if an option or the configuration may override the variable."""
+    name = "swarmdrill_claims"
+    if config.getoption(name) or config.getini(name) or name in option_origins(config):
+        locations.set_user_claims_file(claims_file(config))
 
 
 def _record_shard_attempt(config: pytest.Config) -> None:

@@ -133,7 +133,7 @@ def prefer_other_plugins_fixtures(item: pytest.Item) -> None:
 
 
 def _is_ours(fixture: Any) -> bool:
-    return bool(fixture.func.__module__.startswith(f"{__package__}."))
+    return str(fixture.func.__module__).startswith(f"{__package__}.")  # a generated function may have no module
 
 
 def _uses_our_fixture(item: pytest.Item, name: str) -> bool:

@@ -21,6 +21,8 @@ OVERRIDABLE_FIXTURES = {"procedure", "stack"}  # a project's conftest.py may ove
 DISABLE_HYPOTHESIS_OPTION = "-pno:hypothesispytest"
 # Use the same name as the checkout's conftest.py, so that pytest loads the plugin only once.
 _LOAD_PLUGIN = ("-p", "swarmdrill._internal.pytestplugin.hooks")
+# An empty configuration file takes the place of the project's.
+_OWN_CONFIGURATION = ("-c", os.devnull, "-o", "xfail_strict=true", "--strict-markers", "--import-mode=importlib")
 
 
 def pytest_arguments(
@@ -36,40 +38,51 @@ def pytest_arguments(
     the fixture overrides in the project's conftest.py.
     """
     user_argv = list(user_argv)
+    if user_paths := paths_in_arguments(user_argv):
+        options = _session_options(user_argv, selection, settings, _find_rootdir(user_paths))
+        return [*_import_mode_option(user_paths), *options]
+    root = scenarios.parent
+    return [
+        *_OWN_CONFIGURATION,
+        *_conftest_option(locations.project_directory() / "conftest.py", root),
+        *_session_options(user_argv, selection, settings, root),
+        str(scenarios),
+    ]
+
+
+def job_arguments(argv: Sequence[str], settings: Settings, files: Sequence[Path]) -> list[str]:
+    """Return pytest's arguments for a command's own `files`, which run without the project's conftest.py too."""
+    options = _session_options(argv, {}, settings, root=files[0].parent)
+    return [*_OWN_CONFIGURATION, "--noconftest", "--assert=plain", *options, *map(str, files)]
+
+
+def _session_options(argv: Sequence[str], selection: Mapping[str, str], settings: Settings, root: Path) -> list[str]:
+    """Return the options that every session needs, followed by `argv`."""
     origin_by_option = {**_settings_as_options(settings), **selection}
     # Pass an origin even for a setting that the user set to its default value, and that therefore gets no option.
     # The origin alone tells the plugin to use the default, whatever the environment and ini files say.
     explicit_settings = [each for each in OPTIONS if each.name in settings.named]
     origins = [_format_origin(each, settings) for each in explicit_settings] + list(origin_by_option.values())
-    user_paths = paths_in_arguments(user_argv)
-    root = _find_rootdir(user_paths) if user_paths else scenarios.parent
-    builtin_scenario_options = [
-        *("-c", os.devnull, "-o", "xfail_strict=true", "--strict-markers"),  # an empty configuration file
-        *_conftest_option(locations.project_directory() / "conftest.py", root),
-    ]
     base_options = [
-        *([] if user_paths else builtin_scenario_options),
-        *_import_mode_option(user_paths),
         *(f"--rootdir={root}", f"--confcutdir={root}", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_LOAD_PLUGIN),
         *("-o", f"swarmdrill_origins={shlex.join(origins)}"),
         # Pytest cannot rewrite asserts in modules that this command has imported. That is harmless: none is a scenario.
         *("-W", "ignore:Module already imported so cannot be rewritten:pytest.PytestAssertRewriteWarning"),
     ]
-    user_options = {word.partition("=")[0] for word in user_argv}
+    user_options = {word.partition("=")[0] for word in argv}
     # Write a JUnit report, unless no test will run or the user has asked for their own.
     if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):
         junit_file = owned_files.junit_file_path(settings.reports_dir)
         base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
-    default_paths = [] if user_paths else [str(scenarios)]
-    return [*base_options, *origin_by_option.keys(), *user_argv, *default_paths]
+    return [*base_options, *origin_by_option.keys(), *argv]
 
 
 def _import_mode_option(user_paths: Sequence[Path]) -> tuple[str, ...]:
-    """Choose importlib mode for the built-in scenarios, or if two of the user's test files have the same name."""
+    """Choose importlib mode if two of the user's test files have the same name."""
     files = {file for path in user_paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])}
     has_duplicate_names = len({file.name for file in files}) < len(files)
-    return ("--import-mode=importlib",) if has_duplicate_names or not user_paths else ()
+    return ("--import-mode=importlib",) if has_duplicate_names else ()
 
 
 def _conftest_option(file: Path, root: Path) -> tuple[str, ...]:

@@ -24,6 +24,7 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.events import Event, Looked, LooksBegan
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli.pytest_isolation import hiding_pytest_variables
 from swarmdrill._internal.cli.scenarios.arguments import pytest_arguments
 from swarmdrill._internal.cli.scenarios.drill import ExitStatusPlugin
 from swarmdrill._internal.reports.console import REPORTER_PLUGIN
@@ -112,7 +113,8 @@ class LiveDrill:
         status_plugin = ExitStatusPlugin()
         try:
             argv = pytest_arguments(_PYTEST_OPTIONS, selection, settings, locations.scenarios_directory())
-            exit_code = pytest.main(argv, plugins=[status_plugin, _PresenterPlugin(connection)])
+            with hiding_pytest_variables():
+                exit_code = pytest.main(argv, plugins=[status_plugin, _PresenterPlugin(connection)])
             sys.exit(status_plugin.exit_status(exit_code))
         except KeyboardInterrupt:
             sys.exit(ExitStatus.INTERRUPTED)

@@ -1,6 +1,8 @@
 """Reject duplicate ids and outdated markers, and apply `--scenario`. Always loaded, so it imports no lab code."""
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from types import FunctionType
 
 import pytest
 
@@ -15,10 +17,10 @@ _DEFINITIONS_BY_ID = pytest.StashKey[dict[str, str]]()  # the node id of the fun
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_pycollect_makeitem(collector: pytest.Collector, name: str, obj: object) -> None:
+def pytest_pycollect_makeitem(collector: pytest.Module | pytest.Class, name: str, obj: object) -> None:
     """Reject a scenario with a duplicate id, or with a case that checks a claim which the scenario does not declare."""
-    marks = getattr(obj, "pytestmark", None)
-    if not isinstance(marks, list) or not any(getattr(mark, "name", "") == markers.MARKER for mark in marks):
+    marks = _marks_of(collector, name, obj)
+    if not any(getattr(mark, "name", "") == markers.MARKER for mark in marks):
         return
     info = markers.scenario_info_of_function(obj)
     if info is None:
@@ -34,6 +36,16 @@ def pytest_pycollect_makeitem(collector: pytest.Collector, name: str, obj: objec
         if undeclared := [claim for claim in case.claims or () if claim not in info.claims]:
             problem = message("claim {strange:,} is not declared by scenario {id!r}", strange=undeclared, id=info.id)
             raise markers.collection_error(case.location, problem)
+
+
+def _marks_of(collector: pytest.Module | pytest.Class, name: str, obj: object) -> list[pytest.Mark]:
+    """Return the marks of a function or test. Other objects stay untouched: on a lazy proxy, any lookup runs code."""
+    is_function = type(obj) is FunctionType  # even `isinstance` would ask a proxy for its `__class__`
+    if is_function or collector.funcnamefilter(name) or collector.classnamefilter(name):
+        with suppress(Exception):  # a proxy may be named like a test
+            marks = getattr(obj, "pytestmark", None)
+            return marks if isinstance(marks, list) else []
+    return []
 
 
 def _case_infos(marks: Sequence[pytest.Mark]) -> Iterator[markers.CaseInfo]:

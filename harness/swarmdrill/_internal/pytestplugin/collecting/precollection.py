@@ -19,7 +19,7 @@ import pytest
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.settings import OPTIONS
 from swarmdrill._internal.pytestplugin.collecting import builtin_ids
-from swarmdrill._internal.pytestplugin.options import SCENARIO_DEST, SCENARIO_FLAGS
+from swarmdrill._internal.pytestplugin.options import PRECOLLECTION_INI_KEY, SCENARIO_DEST, SCENARIO_FLAGS
 from swarmdrill._internal.pytestplugin.session import converting_usage_problems, settings_of
 
 if TYPE_CHECKING:
@@ -77,6 +77,7 @@ def collect_in_subprocess(arguments: Sequence[str], directory: Path) -> "list[Co
     from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
     command = [sys.executable, "-m", "pytest", *arguments, "-n0", "--collect-only", "-p", "no:cacheprovider"]
+    command += ["-o", f"{PRECOLLECTION_INI_KEY}=true"]
     with TemporaryDirectory(prefix="swarmdrill-") as temporary:
         output = Path(temporary) / "collected.json"
         process = programs.run(
@@ -150,6 +151,8 @@ def _test_files(config: pytest.Config) -> Iterator[Path]:
             yield path
             continue
         for directory, subdirectories, names in os.walk(path):
+            if "pyvenv.cfg" in names and not config.option.collect_in_virtualenv:  # it holds the built-in scenarios
+                subdirectories[:] = [name for name in subdirectories if name not in ("lib", "lib64")]
             subdirectories[:] = [name for name in subdirectories if not _matches_any(Path(directory, name), excluded)]
             files = [Path(directory, name) for name in names]
             yield from (file for file in files if _matches_any(file, file_patterns))

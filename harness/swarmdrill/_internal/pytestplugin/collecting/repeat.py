@@ -1,16 +1,50 @@
 """Apply `--repeat`: run every scenario several times, each trial as a separate test."""
 
+import re
+from collections.abc import Generator, Sequence
+from typing import Any
+
 import pytest
 
 from swarmdrill._internal.pytestplugin.items import TRIAL, parse_trial_number, scenario_info_of, trial_of
 from swarmdrill._internal.pytestplugin.session import settings_of
 
+_NAMED_CASES = pytest.StashKey[list[str]]()
+
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Expand an argument such as `test_a[leader]` to all its trials, so that it works with and without `--repeat`."""
-    if any(argument.endswith("]") for argument in config.args):
-        repeat = _repeat_count(config)
-        config.args = [each for argument in config.args for each in trial_node_ids(argument, repeat)]
+    """Note the cases that the arguments name, such as `test_a[leader]`."""
+    matches = (re.search(r"::(\w+\[.*\])$", argument) for argument in config.args)
+    config.stash[_NAMED_CASES] = sorted({match[1] for match in matches if match})
+
+
+class Trials(pytest.Collector):
+    """The trials of one case, under the name that the case has without `--repeat`."""
+
+    items: Sequence[pytest.Item] = ()
+
+    def collect(self) -> Sequence[pytest.Item]:
+        return self.items
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem(collector: pytest.Collector) -> Generator[None, Any, Any]:
+    """Let an argument that names a scenario's case select all its trials. Other tests are left alone."""
+    nodes = yield
+    named_cases = collector.config.stash.get(_NAMED_CASES, [])
+    if not named_cases or not isinstance(nodes, list):
+        return nodes
+    trials = [each for each in nodes if isinstance(each, pytest.Item) and scenario_info_of(each) and trial_of(each)]
+    unnamed_trials = [each for each in trials if each.name not in named_cases]
+    if not unnamed_trials:
+        return nodes
+    for case in named_cases:
+        names = trial_node_ids(case, _repeat_count(collector.config))
+        if items := [each for each in unnamed_trials if each.name in names]:
+            group = Trials.from_parent(collector, name=case)
+            group.items = items
+            nodes = [*(each for each in nodes if each not in items), group]
+    return nodes
 
 
 def trial_node_ids(argument: str, repeat: int) -> list[str]:

@@ -13,6 +13,7 @@ from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.pytestplugin.collecting import last_junit, precollection, sharding
 from swarmdrill._internal.pytestplugin.collecting.sharding import SHARD
 from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS, needs_cluster, stored_name_of, trial_of
+from swarmdrill._internal.pytestplugin.options import PRECOLLECTION_INI_KEY
 from swarmdrill._internal.pytestplugin.session import (
     IS_DRILL_KEY,
     is_drill,
@@ -82,14 +83,14 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     config = session.config
     config.stash[_SELECTED_ITEMS] = session.items
     path = worker_input_of(config).get(COLLECTED_FILE_KEY)
-    path = path or process_environment().get(precollection.COLLECTION_FILE_VARIABLE)
+    if config.getini(PRECOLLECTION_INI_KEY):
+        path = process_environment().get(precollection.COLLECTION_FILE_VARIABLE)
     if path:
         from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
         last_junit.preserve(config)  # write no JUnit file here: the controller or parent process does
-        settings = settings_of(config)
         items = filter(needs_cluster, session.items)
-        scenarios = {item.nodeid: collected.describe_item(item, settings) for item in items}
+        scenarios = {item.nodeid: collected.describe_item(item, settings_of(config)) for item in items}
         collection = collected.Collection(scenarios, config.stash.get(SHARD, None), selected_labels(config))
         collected.write(collection, Path(path))
 
