@@ -1,6 +1,7 @@
 """Build steps that pyproject.toml cannot express."""
 
 import json
+import runpy
 import shutil
 from pathlib import Path
 
@@ -9,13 +10,17 @@ from setuptools.command.build_py import build_py
 
 
 class BuildWithScenarios(build_py):
-    """Add `scenarios/` and the schemas' released paths to a wheel, and `tools/` to an editable install's path."""
+    """Add `scenarios/` and the released paths' files and stubs to a wheel, and `tools/` to an editable install."""
 
     def run(self) -> None:
+        source = Path("harness/swarmdrill")
+        stubs = runpy.run_path(str(source / "compat" / "stubs.py"))["Stubs"](source)
         if self.editable_mode:
             super().run()
             site_packages = Path(self.get_finalized_command("install").install_lib)
             (site_packages / "swarmdrill-tools.pth").write_text(f"{Path('tools').resolve()}\n", encoding="utf-8")
+            stubs.write(site_packages / "swarmdrill-stubs", editable=True)
+            (site_packages / "swarmdrill-stubs" / "py.typed").write_text("partial\n", encoding="utf-8")
             return
         package = Path(self.build_lib) / "swarmdrill"
         # A reused build directory may hold modules that have since been deleted.
@@ -25,6 +30,7 @@ class BuildWithScenarios(build_py):
         for released, current in json.loads((package / "compat" / "moves.json").read_bytes())["files"].items():
             (package / released).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(package / current, package / released)
+        stubs.write(package)
 
 
 setup(cmdclass={"build_py": BuildWithScenarios})

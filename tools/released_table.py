@@ -1,25 +1,18 @@
-"""`python -m released_table [OLD=NEW ...]`: regenerate `compat/moves.json` after moving or renaming released code.
+"""Read the names and parameters of the releases that `compat/moves.json` serves from git, for its tests."""
 
-OLD and NEW are relative to `swarmdrill`: a module (`_internal.a.b`), a name (`_internal.a.b:name`) or a member
-(`_internal.a.b:Class.member`). The released names come from git, and renamed parameters are found by position.
-Exits 1, and writes nothing, if a released name no longer resolves.
-"""
-
-import argparse
 import ast
 import inspect
-import json
 import subprocess
-import sys
 import tarfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from functools import cache
 from io import BytesIO
 from pathlib import Path
 from pkgutil import resolve_name
 
-from swarmdrill.compat.loader import TABLE, Moves, moves
+from swarmdrill.compat.loader import Moves
 
+# Only releases without `_internal` belong here.
 RELEASES = ("2686207a", "33e817f8")
 ROOT = Path(__file__).resolve().parents[1]
 _PACKAGE = "harness/swarmdrill/"
@@ -74,29 +67,6 @@ def _imports(tree: ast.Module) -> Iterator[tuple[str, str]]:
             yield from ((node.module.removeprefix("swarmdrill."), each.name) for each in node.names)
 
 
-def regenerate(table: Moves, changes: Mapping[str, str]) -> Moves:
-    """Return the table with these moves applied."""
-
-    def moved(current: str) -> str:
-        module, colon, name = current.partition(":")
-        return changes.get(current) or changes.get(module, module) + colon + name
-
-    result = Moves(modules={}, names={}, keywords={}, members={}, files=table["files"])
-    result["modules"] = {released: moved(current) for released, current in table["modules"].items()}
-    for module, names in released_names().items():
-        for name in names | table["names"].get(module, {}).keys():
-            current = moved(_current_place(table, module, name))
-            if current != f"{result['modules'][module]}:{name}":
-                result["names"].setdefault(module, {})[name] = current
-    result["members"] = {moved(owner): dict(members) for owner, members in table["members"].items()}
-    for old, new in changes.items():
-        if "." in old.partition(":")[2]:
-            (owner, _, member), released = new.rpartition("."), old.rpartition(".")[2]
-            aliases = result["members"].setdefault(owner, {})
-            aliases |= {name: member for name, current in aliases.items() if current == released} | {released: member}
-    return result
-
-
 def _released_functions(table: Moves) -> Iterator[tuple[str, ast.FunctionDef | ast.AsyncFunctionDef]]:
     """Yield the current place and the released definition of each public function, method and constructor."""
     functions = ast.FunctionDef | ast.AsyncFunctionDef
@@ -139,32 +109,3 @@ def renamed_parameters(table: Moves) -> Iterator[tuple[str, dict[str, str]]]:
 
 def _current_place(table: Moves, module: str, name: str) -> str:
     return table["names"].get(module, {}).get(name) or f"{table['modules'][module]}:{name}"
-
-
-def unresolved(table: Moves) -> Iterator[str]:
-    """Yield each released name whose current place does not exist."""
-    for module, names in sorted(released_names().items()):
-        for name in sorted(names):
-            current = _current_place(table, module, name)
-            try:
-                resolve_name(f"swarmdrill.{current}")
-            except (ImportError, AttributeError):
-                yield f"{module}.{name} -> {current}"
-
-
-def main() -> int:
-    """Apply the moves on the command line, and write the table."""
-    parser = argparse.ArgumentParser(prog="python -m released_table", description=__doc__, fromfile_prefix_chars="@")
-    parser.add_argument("moves", nargs="*", metavar="OLD=NEW", help="a move, or @FILE with one on each line")
-    table = regenerate(moves(), dict(each.split("=") for each in parser.parse_args().moves))
-    if missing := [*unresolved(table)]:
-        print("These released names would be gone:", *missing, sep="\n  ", file=sys.stderr)
-        return 1
-    for function, renamed in renamed_parameters(table):
-        table["keywords"].setdefault(function, {}).update(renamed)
-    TABLE.write_text(json.dumps(table, indent=1, sort_keys=True) + "\n", encoding="utf-8")
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -7,10 +7,12 @@ import stat
 import tarfile
 import zipfile
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
 from builds import build, commit, metadata, prepare_metadata, run_checked, wheel_files
+from swarmdrill.compat.stubs import Stubs
 
 VERSION_LINE = re.compile(r"^Version: (\S+)$", re.MULTILINE)
 PROVIDERS = ("containers", "libvirt", "virtualbox")
@@ -21,11 +23,14 @@ UNTAGGED_VERSION = re.compile(r"0\.1\.dev\d+\+g[0-9a-f]{7,}")
 def expected_files(source: Path) -> dict[str, bool]:
     """Return the paths that the wheel must have, with whether each is executable.
 
-    They are the package's files, the scenarios, and copies of the schemas at the paths that earlier releases used.
+    They are the package's files, the scenarios, and the schemas and stubs for the paths that earlier releases used.
     """
     source_roots = {"swarmdrill": source / "harness" / "swarmdrill", "swarmdrill/scenarios": source / "scenarios"}
     moves = json.loads((source_roots["swarmdrill"] / "compat" / "moves.json").read_bytes())
     expected = {f"swarmdrill/{released}": False for released in moves["files"]}
+    with TemporaryDirectory() as stubs:
+        Stubs(source_roots["swarmdrill"]).write(Path(stubs))
+        expected |= {f"swarmdrill/{path.relative_to(stubs)}": False for path in Path(stubs).rglob("*.pyi")}
     for wheel_directory, root in source_roots.items():
         for path in root.rglob("*"):
             if path.is_file() and "__pycache__" not in path.parts:

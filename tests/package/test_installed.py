@@ -109,6 +109,31 @@ def test_mypy_checks_user_code_against_the_wheels_types(installed: Installed, tm
     assert 'expression has type "int", variable has type "str"' in output
 
 
+RELEASED_CODE = """
+from swarmdrill import api
+from swarmdrill.base.messages import said
+from swarmdrill.faults.disks import DiskFull
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+
+def leader(cluster: Cluster) -> Machine:
+    return cluster.led()[0]
+
+megabytes: int = DiskFull(leaving=50).leaving + DiskFull(free_megabytes=1).free_megabytes
+text: api.Message = said("text")
+
+class Ours(api.DocumentProcedure):
+    def put_back(self, machine: Machine) -> None: ...
+"""
+
+
+def test_mypy_checks_code_with_released_paths_and_members(installed: Installed, tmp_path: Path) -> None:
+    status, output = run_mypy(installed, tmp_path / "old.py", RELEASED_CODE)
+    assert status == 0, output
+    _, output = run_mypy(installed, tmp_path / "old_wrong.py", RELEASED_CODE.replace("-> Machine", "-> int"))
+    assert 'got "Machine", expected "int"' in output
+
+
 def test_mypy_ignores_the_types_without_py_typed(installed: Installed, tmp_path: Path) -> None:
     marker = next((installed.python.parents[1] / "lib").glob("python*/site-packages/swarmdrill/py.typed"))
     shutil.move(marker, tmp_path / "mark")

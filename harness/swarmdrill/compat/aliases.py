@@ -1,43 +1,22 @@
 """Keep renamed attributes, methods and parameters working under their old names from earlier releases.
 
-The aliases are set on the classes themselves, so that instances which current code creates have them too. Users may
-also override or patch a member under its old ("released") name, and current code must then call their version.
-`_Alias` forwards old names to new ones. For the reverse, see `_PatchableMethod` and `forward_overrides`.
+The aliases are set on the classes themselves, so that instances which current code creates have them too.
+`overrides` handles users' own versions of methods and properties, and `records` those of fields.
 """
 
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import is_dataclass
-from functools import cache, wraps
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from inspect import getattr_static, isfunction, signature, unwrap
+from inspect import getattr_static, isfunction
 from types import ModuleType
-from typing import Any
+
+from swarmdrill.compat import records
+from swarmdrill.compat.keywords import with_released_keywords
+from swarmdrill.compat.overrides import AttributeAlias, is_alias, link_method, link_property, original_of
 
 # `module:Class` or `module:Class.method` -> {old name: current name}.
 Renames = Mapping[str, Mapping[str, str]]
-
-
-@cache
-def with_released_keywords(function: Callable[..., Any], renamed: tuple[tuple[str, str], ...]) -> Callable[..., Any]:
-    """Wrap a function so that it accepts and shows its old parameter names. `renamed` has (old, new) pairs."""
-    new_by_old = dict(renamed)
-    old_by_new = {new: old for old, new in renamed}
-    if not isfunction(unwrap(function)) or hasattr(function, "_released_keywords"):
-        return function  # a test's mock, or a function that is wrapped already
-
-    @wraps(function)
-    def wrapper(*args: object, **kwargs: object) -> Any:
-        # Sort old names last, so that they win: `dataclasses.replace` also passes the unchanged value by its new name.
-        names = sorted(kwargs, key=lambda name: name in new_by_old)
-        return function(*args, **{new_by_old.get(name, name): kwargs[name] for name in names})
-
-    new_signature = signature(function)
-    parameters = [each.replace(name=old_by_new.get(each.name, each.name)) for each in new_signature.parameters.values()]
-    vars(wrapper).update(__signature__=new_signature.replace(parameters=parameters), _released_keywords=renamed)
-    if hasattr(function, "cache_clear"):
-        vars(wrapper)["cache_clear"] = function.cache_clear
-    return wrapper
 
 
 def install_aliases(prefix: str, members: Renames, keywords: Renames) -> None:
@@ -85,17 +64,20 @@ class _AliasingFinder:
         for target, renamed in self._method_keywords.items():
             if target.startswith(module_prefix):
                 class_name, _, method_name = target.removeprefix(module_prefix).partition(".")
-                _accept_old_keywords(getattr(module, class_name), method_name, renamed)
+                owner = getattr(module, class_name)
+                _accept_old_keywords(owner, method_name, renamed)
+                for base in owner.__mro__[1:]:  # the method may have an old name there
+                    inherited = self._members.get(f"{base.__module__}:{base.__name__}", {})
+                    if method_name in inherited.values():
+                        _link(owner, inherited, method_name)
         for target, renamed in self._members.items():
             if target.startswith(module_prefix):
                 _alias_members(getattr(module, target.removeprefix(module_prefix)), renamed)
 
 
 def _accept_old_keywords(owner: type, name: str, renamed: Mapping[str, str]) -> None:
-    method = getattr_static(owner, name)
+    method = original_of(getattr_static(owner, name))
     pairs = tuple(renamed.items())  # hashable, for the cache
-    if isinstance(method, _PatchableMethod):  # inherited from a class that has its aliases already
-        method = method.__wrapped__
     if isinstance(method, classmethod | staticmethod):
         setattr(owner, name, type(method)(with_released_keywords(method.__func__, pairs)))
     else:
@@ -104,14 +86,12 @@ def _accept_old_keywords(owner: type, name: str, renamed: Mapping[str, str]) -> 
 
 def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
     """Make the old members of a class work as attributes, as constructor keywords and in subclasses."""
-    # Forward each old name to its new one.
-    for old_name, new_name in renamed.items():
-        setattr(owner, old_name, _Alias(owner, old_name, new_name))
-    # Let a patch of a method's old name take effect under its new name too.
-    for new_name in {*renamed.values()}:
-        if isfunction(method := vars(owner).get(new_name)):
-            old_names = [old for old, new in renamed.items() if new == new_name]
-            setattr(owner, new_name, _PatchableMethod(owner, old_names, method))
+    linked = {new_name for new_name in {*renamed.values()} if _link(owner, renamed, new_name)}
+    attributes = {old_name: new_name for old_name, new_name in renamed.items() if new_name not in linked}
+    for old_name, new_name in attributes.items():
+        setattr(owner, old_name, AttributeAlias(owner, old_name, new_name))
+    if attributes:
+        records.accept_old_pickles(owner)
     # Accept the old field names as constructor keywords.
     if issubclass(owner, tuple):  # a NamedTuple
         _accept_old_keywords(owner, "__new__", renamed)
@@ -119,64 +99,63 @@ def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
     elif is_dataclass(owner):
         _accept_old_keywords(owner, "__init__", renamed)
 
-    def forward_overrides(subclass: type, /, **options: object) -> None:
-        """Make current code call a member that a user's subclass overrides under its old name."""
+    def link_definitions(subclass: type) -> None:
+        for new_name in linked & vars(subclass).keys():
+            if not any(new == new_name and old in vars(subclass) for old, new in renamed.items()):
+                _link(subclass, renamed, new_name)
+
+    def init_subclass(subclass: type, /, **options: object) -> None:
         super(owner, subclass).__init_subclass__(**options)  # type: ignore[arg-type]
-        if not subclass.__module__.startswith("swarmdrill."):
-            for old_name in renamed.keys() & vars(subclass).keys():
-                new_name = renamed[old_name]
-                setattr(subclass, new_name, _adapt_override(vars(subclass)[old_name], getattr(owner, new_name, None)))
+        link_definitions(subclass)
+        if attributes and not subclass.__module__.startswith("swarmdrill."):
+            _forward_attributes(subclass, owner, attributes)
 
-    owner.__init_subclass__ = classmethod(forward_overrides)  # type: ignore[assignment]
-
-
-def _adapt_override(override: Any, overridden: object) -> Any:
-    """Wrap a user's override, which has the old parameter names, so that current code can call it with the new ones."""
-    old_to_new = getattr(overridden, "_released_keywords", ())
-    if not old_to_new or not isfunction(override):
-        return override
-    # `with_released_keywords` translates each pair's first name to its second. Here that must be from new to old.
-    new_to_old = tuple((new_name, old_name) for old_name, new_name in old_to_new)
-    return with_released_keywords(override, new_to_old)
+    owner.__init_subclass__ = classmethod(init_subclass)  # type: ignore[assignment]
+    for subclass in _descendants(owner):
+        link_definitions(subclass)
 
 
-class _Alias:
-    """A descriptor, stored on `aliased_class` under `old_name`, that forwards every access to `new_name`."""
-
-    def __init__(self, aliased_class: type, old_name: str, new_name: str) -> None:
-        self._aliased_class, self._old_name, self._new_name = aliased_class, old_name, new_name
-
-    def __get__(self, instance: object, accessed_class: type) -> Any:
-        # If a subclass overrides the old name, this access is the override's `super().old_name`. The subclass's new
-        # name leads to that same override (see `forward_overrides`), so use the original to avoid endless recursion.
-        is_overridden = not isinstance(getattr_static(accessed_class, self._old_name), _Alias)
-        if is_overridden:
-            original = getattr_static(self._aliased_class, self._new_name, None)
-            if hasattr(original, "__get__"):
-                return original.__get__(instance, accessed_class)
-        # On the class itself, a dataclass field without a default does not exist. Return this descriptor then.
-        if instance is None:
-            return getattr(accessed_class, self._new_name, self)
-        return getattr(instance, self._new_name)
-
-    def __set__(self, instance: object, value: object) -> None:
-        setattr(instance, self._new_name, value)
-
-    def __delete__(self, instance: object) -> None:
-        delattr(instance, self._new_name)
+def _descendants(owner: type) -> Iterator[type]:
+    for subclass in type.__subclasses__(owner):
+        yield subclass
+        yield from _descendants(subclass)
 
 
-class _PatchableMethod:
-    """Wraps a renamed method, so that patching its old name on the class (`mock.patch`) also replaces the new one."""
+def _link(owner: type, renamed: Mapping[str, str], new_name: str) -> bool:
+    """Link a method or property to its old names. Return False if the member is neither."""
+    old_names = [old for old, new in renamed.items() if new == new_name]
+    member = getattr_static(owner, new_name, None)
+    if isinstance(member, property):
+        link_property(owner, old_names, new_name)
+    elif isfunction(member) and new_name not in getattr(owner, "__dataclass_fields__", ()):
+        link_method(owner, old_names, new_name)
+    else:
+        return False
+    return True
 
-    def __init__(self, aliased_class: type, old_names: Sequence[str], method: Callable[..., Any]) -> None:
-        self._aliased_class, self._old_names, self.__wrapped__ = aliased_class, old_names, method
 
-    def __get__(self, instance: object, accessed_class: type | None = None) -> Any:
-        method = self.__wrapped__
-        members = vars(self._aliased_class)
-        for old_name in self._old_names:
-            if old_name in members and not isinstance(members[old_name], _Alias):  # a patch has replaced the alias
-                method = _adapt_override(members[old_name], self.__wrapped__)
-        # A mock is not a descriptor, so it does not receive the instance.
-        return method.__get__(instance, accessed_class) if hasattr(method, "__get__") else method
+def _forward_attributes(subclass: type, owner: type, renamed: Mapping[str, str]) -> None:
+    """Make current code use the fields, constants and class methods that a subclass or mixin has under old names."""
+    for old_name, new_name in renamed.items():
+        if new_name in getattr(owner, "__dataclass_fields__", ()):
+            records.accept_old_fields(subclass)
+            if _is_old_path_imported():  # otherwise the program means a new field of its own
+                records.redeclare_field(subclass, old_name, new_name)
+            continue
+        nearest = next(vars(each) for each in subclass.__mro__ if vars(each).keys() & {old_name, new_name})
+        if new_name in nearest or is_alias(nearest[old_name]):
+            continue
+        override, original = nearest[old_name], getattr(owner, new_name, None)
+        if not isfunction(override):
+            setattr(subclass, new_name, override)
+        elif callable(original):  # otherwise it is a helper that happens to have the old name
+            new_to_old = tuple((new, old) for old, new in getattr(original, "_released_keywords", ()))
+            setattr(subclass, new_name, with_released_keywords(override, new_to_old))
+
+
+class OldPathModule(ModuleType):
+    """A module that was imported by a path of an earlier release."""
+
+
+def _is_old_path_imported() -> bool:
+    return any(issubclass(type(module), OldPathModule) for module in list(sys.modules.values()))

@@ -1,7 +1,7 @@
 """Keep the import paths of released versions working, although their code has moved and been renamed.
 
 Importing an old path, such as `swarmdrill.swarm.cluster`, gives a `ReleasedModule` that forwards to the current code.
-`moves.json` says where that is, and `python -m released_table` generates it.
+`moves.json` says where that is. It is frozen, so nothing that it names may be renamed.
 """
 
 import json
@@ -13,7 +13,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, TypedDict
 
-from swarmdrill.compat.aliases import install_aliases, with_released_keywords
+from swarmdrill.compat.aliases import OldPathModule, install_aliases
+from swarmdrill.compat.keywords import with_released_keywords
 
 TABLE = Path(__file__).with_name("moves.json")
 _PREFIX = "swarmdrill."
@@ -64,7 +65,7 @@ def find_spec(name: str) -> ModuleSpec | None:
     return ModuleSpec(name, _ReleasedLoader(path), is_package=is_package)
 
 
-class ReleasedModule(ModuleType):
+class ReleasedModule(OldPathModule):
     """Stands in for an old module. Reading, patching or deleting a name acts on that name's current place."""
 
     def __getattribute__(self, name: str) -> Any:
@@ -143,6 +144,10 @@ class _ReleasedLoader(InspectLoader):
     def get_source(self, _: str) -> str:
         """Return the program that `python -m` runs for this module."""
         return f"import runpy; runpy.run_module({self._current_name!r}, run_name='__main__', alter_sys=True)"
+
+    def get_data(self, path: str) -> bytes:
+        """Read a file for `pkgutil.get_data`, which looks beside the current module."""
+        return Path(path).read_bytes()
 
     def get_resource_reader(self, _: str) -> Any:
         """Give `importlib.resources` the files of the current package."""

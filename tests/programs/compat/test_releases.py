@@ -10,7 +10,7 @@ import sys
 import warnings
 
 import pytest
-from released_table import RELEASES, ROOT, regenerate, released_files, released_names, renamed_parameters
+from released_table import RELEASES, ROOT, released_files, released_names, renamed_parameters
 
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure
@@ -45,12 +45,11 @@ def test_every_released_name_imports_without_a_warning():
     assert all(map(inspect.ismodule, modules.values()))
 
 
-def test_table_is_up_to_date():
+def test_no_further_parameter_is_renamed():
     """compat/moves.json, which maps the names of earlier releases to the current ones, has every rename."""
     table = moves()
-    assert regenerate(table, {})["names"] == table["names"], "run python -m released_table"
     for function, renamed in renamed_parameters(table):
-        assert renamed.items() <= table["keywords"].get(function, {}).items(), "run python -m released_table"
+        assert renamed.items() <= table["keywords"].get(function, {}).items(), f"undo the rename in {function}"
 
 
 @pytest.mark.parametrize("commit", RELEASES)

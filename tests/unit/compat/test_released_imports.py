@@ -131,7 +131,7 @@ FIXTURE_ONLY_TEST = """
 def test_old_member_name(drill_settings):
     from swarmdrill._internal.lab.workload.canaries import Canaries  # stands for an object that a fixture returns
 
-    assert Canaries.plant == Canaries.create
+    assert Canaries.plant.__wrapped__ is Canaries.create.__wrapped__
 """
 
 
