@@ -85,6 +85,7 @@ def render_badge(certificate: Certificate) -> str:
     total_count = drilled_count + len(certificate.left_out)
     caveats = f" ({drilled_count} of {total_count} drilled)" if certificate.left_out else ""
     caveats += " (data not proven)" if certificate.unproven else ""
+    caveats += " (partly checked)" if certificate.gaps else ""
     text = f"{certificate.verdict.value}{caveats}, {certificate.issued:%Y-%m-%d}"
     return template.render(label="swarm restore", text=text, colour=_COLOURS[certificate.verdict])
 
@@ -93,8 +94,8 @@ def _heading(certificate: Certificate) -> Iterator[Message]:
     issued, version = f"{certificate.issued:%Y-%m-%d %H:%M} UTC", certificate.swarmdrill
     lab = [f"{name} {value}" for name, value in certificate.lab.items()]
     yield message("Drilled on {issued} with swarmdrill {version}: {lab:,}.", issued=issued, version=version, lab=lab)
-    if certificate.left_out:
-        names = [each.value for each in certificate.left_out]
+    fault_disaster = certificate.faults.disaster if certificate.faults else None  # the faults' section describes it
+    if names := [each.value for each in certificate.left_out if each != fault_disaster]:
         yield message("Not tested in this run: {disasters:,}.", disasters=names)
     if certificate.faults_left_out:
         yield message("Faults not tested in this run: {faults:,}.", faults=[*map(str, certificate.faults_left_out)])

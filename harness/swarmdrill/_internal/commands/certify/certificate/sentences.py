@@ -18,9 +18,11 @@ VERDICT_LABELS = {
 _NOTABLE_DELAY_SECONDS = 5  # Docker's default restart delay; an unprobed task is often that much later
 
 
-def qualify_verdict(verdict: str, unproven: Sequence[str]) -> str:
-    """Return a verdict's text, followed by the names of any data whose restore was not proven."""
-    return message("{verdict} (data not proven: {names:,})", verdict=verdict, names=unproven) if unproven else verdict
+def qualify_verdict(verdict: str, unproven: Sequence[str], gaps: Sequence[Message] = ()) -> str:
+    """Return a verdict's text, followed by any data whose restore was not proven, and by the certificate's `gaps`."""
+    if unproven:
+        gaps = [message("data not proven: {names:,}", names=unproven), *gaps]
+    return message("{verdict} ({gaps:;})", verdict=verdict, gaps=gaps) if gaps else verdict
 
 
 def trial_summary(result: DisasterResult) -> Iterator[Message]:
@@ -41,7 +43,7 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
         rto_label = message("time until users were served again (RTO)")
     for name, figures in (
         (rto_label, [rto(each) for each in measured]),
-        (message("age of the last restored change (RPO)"), [rpo(each) for each in measured]),
+        (message("age of the restored swarm state (RPO)"), [rpo(each) for each in measured]),
         (message("management outage during backups"), [longest_outage(each.management) for each in measured]),
         (message("service outage during backups"), [longest_outage(each.service_outage) for each in measured]),
         (message("degraded service during backups"), [longest_outage(each.services) for each in measured]),
