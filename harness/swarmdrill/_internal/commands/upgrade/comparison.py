@@ -17,6 +17,7 @@ from swarmdrill._internal.judge.observation import Baseline
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.replies import DaemonSilent
 from swarmdrill._internal.lab.workload import network
 from swarmdrill._internal.lab.workload.services import Placement, read_running_containers
 from swarmdrill._internal.observe.observer import read_user_objects
@@ -30,7 +31,10 @@ from swarmdrill._internal.pipeline.recovery import check_recovery, create_observ
 
 def read_objects(context: DrillContext) -> ClusterState:
     """Return the user's objects without the ignored fields. Raises ConditionNotMet."""
-    return read_user_objects(working_manager(context.cluster)).without(context.ignored_fields)
+    try:
+        return read_user_objects(working_manager(context.cluster)).without(context.ignored_fields)
+    except DaemonSilent as problem:  # the version under test may be the cause, so the caller checks the lab's health
+        raise ConditionNotMet(problem.message) from None
 
 
 def find_changes(
