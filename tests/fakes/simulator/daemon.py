@@ -74,6 +74,8 @@ class Daemon:
         self.prepared: dict[str, tuple[Container, int]] = {}
         # Networks left over from a swarm that it has left. The next start removes them.
         self.left: set[str] = set()
+        # The services whose tasks this engine rejects, with the error of each.
+        self.rejected_services: dict[str, str] = {}
         self.log = ""
         self.runs = False
         self.starts, self.freed = 0, False

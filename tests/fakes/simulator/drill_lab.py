@@ -24,24 +24,28 @@ CLIENT = Node("client", "client", "10.213.0.9")
 
 
 @contextmanager
-def drill_lab(time: FakeClock, directory: Path) -> Iterator[tuple[Simulation, Cluster]]:
-    """Yield a simulated swarm of three managers and its cluster, which has a client machine.
+def drill_lab(
+    time: FakeClock, directory: Path, *, managers: int = 3, workers: int = 0, shortest_sleep: float = 0
+) -> Iterator[tuple[Simulation, Cluster]]:
+    """Yield a simulated swarm and its cluster, which has a client machine.
 
     Time-outs are not scaled down, because the judge requires tasks to stay up for 10 s whatever the scale.
+    With `shortest_sleep`, waits and background threads poll at most once in that many seconds, which is faster.
     """
     with simulated_environment(time), pytest.MonkeyPatch.context() as patch:
-        world, cluster = simulated_lab(time)
+        world, cluster = simulated_lab(time, managers=managers, workers=workers)
         world.daemons[CLIENT.name] = Daemon(CLIENT.name, CLIENT.address, world.raft, world.deviations)
+        world.raft.order = [*world.raft.order, CLIENT.name]  # an upgrade promotes it to a manager
         cluster.client_machine, cluster.clock = simulated_machine(world, CLIENT), Clock()
         (key := directory / "key").write_text("a private key", encoding="ascii")
         vars(cluster.lab).update(directory=directory, private_key=key, plan=lambda: SimpleNamespace(registry=False))
         for database in ("pwd", "grp"):  # tarfile would look up each file's owner on this host
             patch.setattr(tarfile, database, None)
-        _run_threads_in_lockstep(time, patch)
+        _run_threads_in_lockstep(time, patch, shortest_sleep)
         yield world, cluster
 
 
-def _run_threads_in_lockstep(time: FakeClock, patch: pytest.MonkeyPatch) -> None:
+def _run_threads_in_lockstep(time: FakeClock, patch: pytest.MonkeyPatch, shortest_sleep: float) -> None:
     """Let new threads run only while the main thread sleeps in a wait, one at a time, so that a test is repeatable.
 
     A thread runs until it waits for an event, and continues once that time-out has passed on the fake clock.
@@ -82,7 +86,7 @@ def _run_threads_in_lockstep(time: FakeClock, patch: pytest.MonkeyPatch) -> None
         return event.is_set()
 
     def sleep(seconds: float) -> None:
-        time.sleep(seconds)
+        time.sleep(max(seconds, shortest_sleep))
         for thread in [each for each in threads if each.due <= time.now]:
             thread.resume()
 

@@ -1,7 +1,9 @@
 """A fake `lab.swarm.engine.Engine` and a fake python-on-whales client, both backed by the simulated swarm."""
 
+import json
 import shlex
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, TypeVar
@@ -29,6 +31,8 @@ from swarmdrill._internal.lab.swarm.replies import EngineSilent, Reply, classify
 T = TypeVar("T")
 # Importing these modules registers their commands.
 _COMMAND_MODULES = (api, membership, networks, nodes, objects, kill_command, services, settings, stacks)
+# Columns that the product derives from whole documents, and that no client command prints.
+_DERIVED_COLUMNS = {"Needs", "Traits", "Created"}
 _NO_DAEMON = "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?"
 _CONNECTION_CLOSED = 'error during connect: Get "http://engine.sock/v1.45/info": EOF'
 
@@ -54,6 +58,8 @@ class SimulatedEngine:
         timeout: float = CALL_SECONDS,
     ) -> Reply:
         """Answer with the equivalent client command, or from `api` for whole tasks, containers and volumes."""
+        if _DERIVED_COLUMNS & what.columns.keys():
+            return self._list_derived_columns(what, filters, timeout)
         filter_values = [(name, [each] if isinstance(each, str) else each) for name, each in filters.items()]
         options = [
             word for name, several in filter_values for each in several for word in ("--filter", f"{name}={each}")
@@ -62,6 +68,13 @@ class SimulatedEngine:
         if not what.columns and (resource := what.resource.partition("?")[0]) in api.RESOURCES:
             argv = ["GET", resource]
         return self._ask([*argv, *options, "--format", "{{json .}}"], _CONNECTION_CLOSED, timeout)
+
+    def _list_derived_columns(self, what: ListEndpoint, filters: Filters, timeout: float) -> Reply:
+        reply = self.listed(what.full_documents, filters, timeout=timeout)
+        if not reply.succeeded:
+            return reply
+        rows = ({name: read(each) for name, read in what.columns.items()} for each in reply.documents())
+        return replace(reply, stdout="".join(f"{json.dumps(each)}\n" for each in rows))
 
     def may_lead(self, *, timeout: float = CALL_SECONDS) -> bool:
         try:

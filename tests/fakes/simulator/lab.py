@@ -29,9 +29,11 @@ class SimulatedRemote:
     def run(self, command: str, *, timeout: float, stdin: str = "") -> CommandResult:
         return self._world.run(self._name, command, timeout / PACE, stdin)
 
-    def stream(self, command: str, *, timeout: float, stdin: str, stdout: Path) -> CommandResult:
-        done = self.run(command, timeout=timeout, stdin=stdin)
-        stdout.write_text(done.stdout, encoding="utf-8")
+    def stream(self, command: str, *, timeout: float, stdin: str | Path, stdout: Path | None) -> CommandResult:
+        text = stdin.read_text(encoding="utf-8") if isinstance(stdin, Path) else stdin
+        done = self.run(command, timeout=timeout, stdin=text)
+        if stdout:
+            stdout.write_text(done.stdout, encoding="utf-8")
         return done
 
     def close(self) -> None:

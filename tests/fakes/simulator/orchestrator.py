@@ -126,6 +126,9 @@ class ReconcilePass:
             return
         service = self.store.get("service", task["ServiceID"])
         assert service is not None
+        if error := engine.rejected_services.get(service["Spec"]["Name"], ""):
+            self._update_task(task, state="rejected", desired="shutdown", error=error)
+            return
         spec = service["Spec"]["TaskTemplate"]
         if Deviation.MESSAGES_ARE_SMALL in self.lies and self._size(spec["ContainerSpec"]) > MESSAGE_BYTES:
             engine.says("agent: session failed: received message larger than max", self.now, "error")

@@ -12,6 +12,7 @@ from fakes.simulator.docker import client
 from fakes.simulator.docker.networks import VXLAN
 from fakes.simulator.docker.overrides import ReplyOverride
 from fakes.simulator.docker.services import USER_KINDS
+from fakes.simulator.handlers import Handlers
 from fakes.simulator.identity import MANAGER
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.orchestrator import TASK, ReconcilePass
@@ -58,6 +59,7 @@ class Simulation:
         # Every object that users have ever created, by kind and id.
         self.made: dict[tuple[str, str], Object] = {}
         self.instead: list[ReplyOverride] = []
+        self.handlers = Handlers()
         self.volumes_kept: dict[str, set[str]] = {}
         # The first machine to have each additional address.
         self.owners: dict[str, str] = {}

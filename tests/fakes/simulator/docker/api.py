@@ -61,6 +61,10 @@ def _inspected(container: Container) -> Object:
         "Created": started,
         "Config": {"Labels": _labels(container)},
         "State": {"Status": "running", "Pid": container.process, "StartedAt": started},
+        "Mounts": [
+            {"Source": volume_path(each["Source"]), "Destination": each["Target"]}
+            for each in container.task["Spec"]["ContainerSpec"].get("Mounts", ())
+        ],
         "HostnamePath": f"/var/lib/docker/containers/{container.id}/hostname",
         "NetworkSettings": {"Networks": {id_: {"NetworkID": id_, "IPAddress": container.address} for id_ in networks}},
     }

@@ -31,10 +31,10 @@ _VALUED = re.compile(
     r"format|filter|name|replicas|mode|network|publish|secret|config|env|(?:env|secret|config|label)-(?:add|rm)|driver|"
     r"subnet|type|advertise-addr|listen-addr|data-path-port|token|cert-expiry|max-snapshots|snapshot-interval|"
     r"update-parallelism|compose-file|task-history-limit|constraint|restart-(?:condition|delay)|resolve-image|"
-    r"oom-score-adj|label|log-driver|entrypoint"
+    r"oom-score-adj|label|log-driver|entrypoint|availability|update-monitor|stop-grace-period"
 )
 _FLAGS = re.compile(
-    r"quiet|no-trunc|detach|no-resolve-image|force|force-new-cluster|rotate|autolock|attachable|with-registry-auth"
+    r"all|quiet|no-trunc|detach|no-resolve-image|force|force-new-cluster|rotate|autolock|attachable|with-registry-auth"
 )
 
 
@@ -131,6 +131,8 @@ def answer(world: "Simulation", daemon: Daemon, words: Sequence[str], stdin: str
         if other.refused:
             raise Refused(other.answer)
         return other.answer
+    if (output := world.handlers.answer(daemon, f"docker {line}", stdin)) is not None:
+        return output
     name = next((name for name in (" ".join(words[:2]), words[0]) if name in _ANSWERS), "")
     if not name:
         raise NotSimulated(f"docker {line}")

@@ -184,7 +184,9 @@ def info(call: Call) -> str:
                 swarm_info["Cluster"] = without_secrets(leader.store.cluster)
         elif part.replica:
             swarm_info |= {"Error": LEADERLESS, "Cluster": LEADERLESS_CLUSTER}
-    return call.shown([{"Swarm": swarm_info, "Name": call.daemon.name}])
+    plugins = {"Volume": ["local"], "Network": ["bridge", "host", "overlay"], "Log": ["json-file"]}
+    machine = {"OSType": "linux", "Architecture": "x86_64", "NCPU": 2, "MemTotal": 2 << 30, "Plugins": plugins}
+    return call.shown([{"Swarm": swarm_info, "Name": call.daemon.name, **machine}])
 
 
 def without_secrets(cluster: Object) -> Object:

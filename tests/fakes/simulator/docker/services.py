@@ -10,6 +10,7 @@ from fakes.simulator.daemon import IMAGE, Container, volume_path
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.docker.client import Call, NotSimulated, Refused, command
 from fakes.simulator.docker.objects import allocated_objects, find_object, new_metadata
+from fakes.simulator.files import File
 from fakes.simulator.identity import hex_of, id_of
 from fakes.simulator.orchestrator import ROLLBACK_STARTED
 from fakes.simulator.store import Store
@@ -131,6 +132,14 @@ def update(call: Call) -> str:
     return f"{call.words[0]}\n"
 
 
+@command("service scale")
+def scale(call: Call) -> str:
+    name, _, replicas = call.words[0].partition("=")
+    service = find_object(call.store, "service", name)
+    replace_spec(call, service, {**service["Spec"], "Mode": {"Replicated": {"Replicas": int(replicas)}}})
+    return f"{name} scaled to {replicas}\n"
+
+
 @command("service rollback")
 def roll_back(call: Call) -> str:
     service = find_object(call.store, "service", call.words[0])
@@ -248,7 +257,7 @@ def exec_in_container(call: Call) -> str:
     if container is None:
         raise Refused(f"No such container: {call.words[0]}")
     if "$(cat)" in call.words:
-        return f"{hashlib.sha256(_query(call, container)).hexdigest()}  -\n0\n"
+        return _answer_query(call, container)
     program, *arguments = shlex.split(" ".join(call.words[1:]))
     if program == "cat":
         return "".join(container.files[path] for path in arguments)
@@ -257,13 +266,27 @@ def exec_in_container(call: Call) -> str:
     raise NotSimulated(call.line)
 
 
-def _query(call: Call, container: Container) -> bytes:
-    """Return the output of a drill's query: `echo WORD`, or `cat` of a file in a volume, which may be missing."""
+def _answer_query(call: Call, container: Container) -> str:
+    """Print a query's checksum, or else save its output, as the command line asks. Then print its exit status."""
+    output, errors = _query(call, container)
+    error_file = next(word.removeprefix("2>") for word in call.words if word.startswith("2>"))
+    call.daemon.files.write(error_file, File.of(errors))
+    status = 1 if errors else 0
+    if "sha256sum;" in call.words:
+        return f"{hashlib.sha256(output).hexdigest()}  -\n{status}\n"
+    call.daemon.files.write(call.words[call.words.index(">") + 1].rstrip(";"), File.of(output))
+    return f"{status}\n"
+
+
+def _query(call: Call, container: Container) -> tuple[bytes, str]:
+    """Return the output and the errors of a drill's query: `echo WORD`, or `cat` of files in a volume."""
     match call.stdin.split():
         case ["echo", word]:
-            return f"{word}\n".encode()
-        case ["cat", path]:
+            return f"{word}\n".encode(), ""
+        case ["cat", *paths]:
             (mount,) = container.task["Spec"]["ContainerSpec"]["Mounts"]
-            on_disk = volume_path(mount["Source"]) + path.removeprefix(mount["Target"])
-            return call.daemon.files.read(on_disk).content if on_disk in call.daemon.files else b""
+            files = call.daemon.files
+            on_disk = [volume_path(mount["Source"]) + path.removeprefix(mount["Target"]) for path in paths]
+            output = b"".join(files.read(path).content for path in on_disk if path in files)
+            return output, "" if all(path in files for path in on_disk) else "cat: No such file or directory"
     raise NotSimulated(call.stdin)

@@ -61,10 +61,18 @@ def deploy(call: Call) -> str:
             template["Placement"] = {"Constraints": placement["constraints"]}
         mode = {"Replicated": {"Replicas": about["deploy"]["replicas"]}}
         spec = {"Name": f"{name}_{each}", "Labels": labels, "TaskTemplate": template, "Mode": mode}
-        spec["EndpointSpec"] = {"Ports": []}
+        spec["EndpointSpec"] = {"Ports": [_port(one) for one in about.get("ports", ())]}
+        if endpoint_mode := about["deploy"].get("endpoint_mode"):
+            spec["EndpointSpec"]["Mode"] = endpoint_mode
         existing = [candidate for candidate in call.store.all("service") if candidate["Spec"]["Name"] == spec["Name"]]
         replace_spec(call, existing[0], spec) if existing else add_service(call, spec)
     return ""
+
+
+def _port(port: Mapping[str, object]) -> dict[str, object]:
+    """Convert a port in Compose's long syntax."""
+    mode = port.get("mode", "ingress")
+    return {"Protocol": "tcp", "PublishedPort": port["published"], "TargetPort": port["target"], "PublishMode": mode}
 
 
 def _config(call: Call, name: str, text: str, labels: Mapping[str, str]) -> str:

@@ -30,10 +30,16 @@ def run(world: "Simulation", daemon: Daemon, command: str, stdin: str = "") -> C
     """Run a command line. Raises NotSimulated if no handler matches."""
     if "/var/lib/docker" in command:
         daemon.save()
+    try:
+        return CommandResult(0, _output_of(world, daemon, command.strip(), stdin), "", 0.01)
+    except ShellError as problem:
+        return CommandResult(1, "", str(problem), 0.01)
+
+
+def _output_of(world: "Simulation", daemon: Daemon, command: str, stdin: str) -> str:
+    if (output := world.handlers.answer(daemon, command, stdin)) is not None:
+        return output
     for pattern, typed in _LINES:
-        if match := pattern.fullmatch(command.strip()):
-            try:
-                return CommandResult(0, typed(world, daemon, match, stdin), "", 0.01)
-            except ShellError as problem:
-                return CommandResult(1, "", str(problem), 0.01)
+        if match := pattern.fullmatch(command):
+            return typed(world, daemon, match, stdin)
     raise NotSimulated(command)

@@ -66,6 +66,7 @@ def _run_command(world: "Simulation", daemon: Daemon, command: str, variables: M
     return done.stdout
 
 
+@shell_command(r"head --bytes=\d+ (/run/\S+)")
 @shell_command(rf"tail --bytes=\d+ ({SCRATCH}/\S+) \|\| true")
 def step_output(_: "Simulation", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     return daemon.files.read(match[1]).content.decode()

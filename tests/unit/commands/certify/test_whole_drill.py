@@ -1,7 +1,9 @@
 """Complete `certify` drills, from backup to verdict, with the real code running against a simulated swarm."""
 
+import json
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -9,6 +11,8 @@ import yaml
 
 from fakes.clock import FakeClock
 from fakes.simulator.drill_lab import drill_lab
+from fakes.simulator.files import File
+from fakes.simulator.handlers import Command
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.simulation import Simulation
 from swarmdrill._internal.base import trace
@@ -230,6 +234,35 @@ def test_volume_that_is_not_restored_is_a_loss(lab: SimulatedLab) -> None:
     assert outcome.verdict == "restores-with-losses"
     assert findings(outcome) == [("query-mismatch", "manager1")]
     assert volume_coverage(outcome) == [("app_data", "lost")]
+
+
+def test_query_that_prints_the_same_but_fails_is_a_loss(lab: SimulatedLab) -> None:
+    """The file `orders` is empty, so only the query's exit status shows that it is gone."""
+    lab.world.daemons["manager1"].files.write(f"{VOLUME_DIR}/orders", File.of(""))
+    data = SEEDED_DATA | {"queries": [{"service": "db", "exec": "cat /data/users /data/orders"}]}
+    restore = [*VOLUME_DRILL["restore"], {"run": f"rm {VOLUME_DIR}/orders", "on": "manager1"}]
+    outcome = lab.drill(**VOLUME_DRILL | {"restore": restore}, data=data)
+
+    assert outcome.verdict == "restores-with-losses"
+    assert "fails with exit code 1" in finding_texts(outcome, "query-mismatch")[0]
+
+
+@pytest.mark.parametrize(("users", "verdict"), [("alice", "restores"), ("nobody", "restores-with-losses")])
+def test_data_is_read_again_at_the_end_of_a_slow_recovery(lab: SimulatedLab, users: str, verdict: str) -> None:
+    """The data is intact while the overlay network is down. The same task has rewritten it when the network heals."""
+    attempts = count()
+
+    def heal_late(command: Command) -> str | None:
+        if next(attempts) < 30:
+            return json.dumps([False] * len(json.loads(command.stdin)))
+        lab.world.daemons["manager1"].files.write(f"{VOLUME_DIR}/users", File.of(f"{users}\n"))
+        return None
+
+    handlers = lab.world.handlers
+    handlers.perform("break-network", lambda _: handlers.add(r"python3 -ISc '.*' [\d.]+", heal_late))
+    restore = [*VOLUME_DRILL["restore"], {"run": "break-network", "on": "manager1"}]
+
+    assert lab.drill(**VOLUME_DRILL | {"restore": restore}, data=SEEDED_DATA).verdict == verdict
 
 
 def test_unproven_data_is_a_warning(lab: SimulatedLab) -> None:

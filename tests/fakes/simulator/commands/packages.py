@@ -1,0 +1,60 @@
+"""Docker's packages on the simulated nodes. An installed version runs from the engine's next start."""
+
+import json
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from fakes.simulator.commands.project import Project
+from fakes.simulator.commands.transfers import add_transfer_commands
+from fakes.simulator.daemon import IMAGE, SETTINGS, Daemon
+from fakes.simulator.files import File
+from fakes.simulator.handlers import Command
+from swarmdrill._internal.lab.machines.build import packages
+
+INSTALL = r".*apt-get install .*confold /var/cache/swarmdrill/(\S+)/\*\.deb"
+
+
+class Packages:
+    """Simulates apt and dpkg, and the other commands that only an upgrade sends."""
+
+    def __init__(self, project: Project) -> None:
+        self.history: list[tuple[str, str]] = []  # each change of an engine: the machine and its new version
+        self.effects: dict[str, Callable[[Daemon], object]] = {}  # by version: what a change to it does to a node
+        self._installed: dict[str, str] = {}
+        project.patch.setattr(packages, "download_engine_packages", lambda _: [Path("docker.deb")])
+        handlers = project.handlers
+        add_transfer_commands(handlers)
+        handlers.reply(r"mkdir -p (/var/cache/swarmdrill/\S+); ls \1", "docker.deb\n")
+        handlers.reply(r"\S+ apt-get install .* (--simulate \S+|--fix-broken)|dpkg --unpack .*")
+        handlers.reply(r"dpkg-query .*", "docker.io\n")
+        handlers.reply(r"open-own-socket && systemctl daemon-reload|systemctl restart containerd|! mountpoint .*")
+        handlers.perform(INSTALL, self._install)
+        handlers.add(r"systemctl start docker.*", self._switch_version)
+        handlers.perform(r"systemd-run .*swarmdrill-spare .*", lambda command: project.world.start(command.daemon))
+        handlers.add(r"since=\S+\nsystemctl is-active .*", _list_images)
+        handlers.perform("load-workload", lambda command: command.daemon.images.add(IMAGE))
+        handlers.perform(f"mkdir -p /etc/docker; cat > {SETTINGS}", _configure)
+        handlers.perform(f"rm -f {SETTINGS}", lambda command: command.daemon.files.remove(SETTINGS))
+
+    def _install(self, command: Command) -> None:
+        self._installed[command.daemon.name] = command.match[1]
+
+    def _switch_version(self, command: Command) -> None:
+        daemon = command.daemon
+        if not daemon.runs and (version := self._installed.pop(daemon.name, "")):
+            daemon.version, daemon.exchanged = version, version > daemon.version
+            self.history.append((daemon.name, version))
+            if effect := self.effects.get(version):
+                effect(daemon)
+
+
+def _configure(command: Command) -> None:
+    command.daemon.files.write(SETTINGS, File.of(command.stdin))
+
+
+def _list_images(command: Command) -> str:
+    daemon = command.daemon
+    images = [{"RepoTags": [name]} for name in daemon.images]
+    info = {"Driver": "overlay2", "ServerVersion": daemon.version, "DockerRootDir": "/var/lib/docker"}
+    return json.dumps([images, info, 0, str(time.time())]) if daemon.runs else ""

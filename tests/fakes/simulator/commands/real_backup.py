@@ -1,0 +1,82 @@
+"""A backup of a simulated production swarm, and the commands with which `verify --drill` restores and reads it."""
+
+import shutil
+import time
+from pathlib import Path
+from types import SimpleNamespace
+
+from fakes.simulator.commands.project import Project
+from fakes.simulator.commands.transfers import pack, unpack
+from fakes.simulator.daemon import PACE, volume_path
+from fakes.simulator.docker.client import Refused
+from fakes.simulator.files import File
+from fakes.simulator.handlers import Command
+from fakes.simulator.state_directory import SWARM
+from swarmdrill._internal.cli.backups import verify_in_lab
+from swarmdrill._internal.lab.machines.containers.provider import Containers
+
+BACKUP = Path("backup/manager1")
+VOLUME = volume_path("app_data")
+
+
+class RealBackup:
+    """Backs up manager1 to the directory `backup`. The step `./unpack ARCHIVE DIRECTORY` restores an archive."""
+
+    def __init__(self, project: Project) -> None:
+        self._project = project
+        self._created_at: dict[str, float] = {}  # when the files of each directory were unpacked
+        project.patch.setattr(Containers, "require", lambda _: None)
+        project.patch.setattr(Containers, "storage_directories", lambda _: [project.directory])
+        project.patch.setattr(verify_in_lab, "choose_subnet", lambda *_: "10.9.9.0/24")
+        project.patch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=10**11))
+        project.provider.host.docker = self._run_on_host
+        handlers = project.handlers
+        handlers.reply(r"(cat|mkdir) .*swarmdrill-identity.*|docker service logs .*")
+        handlers.reply(r"tail \S+ \S+/watch-containers\.output .*")
+        handlers.add(r"cd ~ && realpath --canonicalize-missing -- (\S+)", lambda command: command.match[1])
+        handlers.perform(r"\./unpack (\S+) (\S+)", self._unpack)
+        handlers.perform(r"sleep (\d+)", lambda command: project.world.sleep(int(command.match[1]) / PACE))
+        handlers.add(r"find -H (\S+) .* awk -v lifetimes='([^']*)' .*", self._classify_files)
+        handlers.add(r"du --summarize --bytes --dereference-args (\S+) .*", _measure)
+        handlers.perform(r"docker image inspect \S+ -- (\S+)", _require_image)
+        handlers.perform(r"docker tag -- \S+ (\S+)", lambda command: command.daemon.images.add(command.match[1]))
+
+    def take(self, users: str) -> None:
+        """Write the archives `state`, of the running swarm, and `data`, of a volume with the file `users`."""
+        daemon = self._project.world.daemons["manager1"]
+        daemon.save()
+        BACKUP.mkdir(parents=True)
+        (BACKUP / "state").write_text(pack(daemon.files.below(SWARM)), encoding="ascii")
+        (BACKUP / "data").write_text(pack({"users": File.of(users)}), encoding="ascii")
+
+    def _run_on_host(self, *argv: str, **_: object) -> str:
+        if argv[0] == "run":  # the helper container that copies the backup
+            assert self._project.provider.is_isolated, "a real backup has entered an open lab"
+            target = argv[-1].removeprefix("/proc/1/root")
+            for path in BACKUP.iterdir():
+                self._project.world.daemons["manager1"].files.write(f"{target}/{path.name}", File.of(path.read_bytes()))
+        return ""
+
+    def _unpack(self, command: Command) -> None:
+        archive, directory = command.match.groups()
+        unpack(command.daemon.files.read(archive).content.decode(), command.daemon.files, f"{directory}/")
+        self._created_at[directory] = time.time()
+
+    def _classify_files(self, command: Command) -> str:
+        """Print 0 for no files, 1 for files that were created within one of the lifetimes, and otherwise 2."""
+        if _measure(command) == "0":
+            return "0"
+        created_at = self._created_at.get(command.match[1], 0.0)
+        limits = [float(each) for each in command.match[2].split()]
+        lifetimes = zip(limits[::2], limits[1::2], strict=True)
+        return "1" if any(start <= created_at <= end for start, end in lifetimes) else "2"
+
+
+def _measure(command: Command) -> str:
+    disk, path = command.daemon.files, command.match[1]
+    return str(sum(file.size for file in disk.below(path).values()) if path in disk else 0)
+
+
+def _require_image(command: Command) -> None:
+    if command.match[1] not in command.daemon.images:
+        raise Refused(f"No such image: {command.match[1]}")

@@ -1,0 +1,385 @@
+"""Complete runs of `certify --fault` on a simulated swarm, from the command line to the certificate and exit code.
+
+The procedure dumps one file of a volume. `backup` and `restore` are correct, and each other script has one flaw.
+"""
+
+from contextlib import suppress
+from itertools import count
+
+import pytest
+
+from fakes.simulator.commands.faults import DESTINATION, BackupShell
+from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, simulated_project
+from fakes.simulator.files import File, ShellError
+from fakes.simulator.machine_failures import MachineFailure
+from fakes.simulator.orchestrator import SERVICE
+
+END = " -- end of dump"
+with_worker = pytest.mark.parametrize("workers", [1])
+
+
+def dump(shell):
+    return shell.daemon.files.read(USERS_FILE).content.decode() + END
+
+
+def load(shell, text):
+    shell.daemon.files.write(USERS_FILE, File.of(text.removesuffix(END)))
+
+
+def backup(shell):
+    shell.write("partial", dump(shell))
+    shell.rename("partial", "dump")
+
+
+def restore(shell):
+    if not shell.read("dump").endswith(END):
+        raise ShellError("the dump is incomplete")
+    load(shell, shell.read("dump"))
+
+
+def do_nothing(shell):
+    pass
+
+
+def fail(shell):
+    raise ShellError("command not found")
+
+
+class FaultDrill:
+    def __init__(self, project):
+        self.project, self.shell = project, BackupShell(project.world)
+        self.report = {}
+
+    def run(self, *faults, backup=backup, restore=restore, query=USERS_QUERY, more_steps=(), **settings):
+        """Return the exit code, followed by the ids of the findings."""
+        numbers = count(1)
+
+        def change(shell):
+            load(shell, f"a table that has {next(numbers)} users")
+
+        defaults = {
+            "disasters": ["volumes-lost"],
+            "keep": [DESTINATION],
+            "backup": [self.shell.step(backup), *more_steps],
+            "restore": [self.shell.step(restore)],
+            "data": {"change": [self.shell.step(change)], "queries": [query]},
+        }
+        self.project.write_stack({"db": DATABASE})
+        self.project.write_drill(defaults | settings)
+        status = self.project.run("certify", *(f"--fault={each}" for each in faults))
+        self.report = (self.project.read_report("certificate.json") or {}).get("faults", {})
+        return [status, *sorted({each["id"] for each in self._collect("findings")})]
+
+    def _collect(self, key):
+        return [each for part in (self.report, *self.report.get("trials", ())) for each in part.get(key, ())]
+
+    @property
+    def unknown_causes(self):
+        return "\n".join(self._collect("unknown_causes"))
+
+    @property
+    def not_checked(self):
+        return "\n".join(self._collect("not_checked"))
+
+    def results(self, fault):
+        """Return the results of all properties that apply to a fault."""
+        trials = [each for each in self.report["trials"] if each["fault"] == fault]
+        return {result for each in trials for result in each["properties"].values()} - {"not-applicable"}
+
+
+@pytest.fixture
+def workers():
+    return 0
+
+
+@pytest.fixture
+def drill(fake_time, tmp_path, workers):
+    with simulated_project(fake_time, tmp_path, workers=workers) as project:
+        yield FaultDrill(project)
+
+
+@with_worker
+def test_correct_procedure_passes_every_fault(drill):
+    assert drill.run("all", strict=True) == [0]
+    faults = [each["fault"] for each in drill.report["trials"]]
+    assert len(set(faults)) == 7
+    assert {each: drill.results(each) for each in faults} == {each: {"holds"} for each in faults}
+    failed_backups = [each["fault"] for each in drill.report["trials"] if each["backup_failed"]]
+    assert failed_backups == ["destination-full", "destination-down", "interrupted", "killed"]
+    assert drill.report["not_exercised"] == drill.report["unproven"] == []
+
+
+@pytest.mark.parametrize(
+    ("scripts", "finding"),
+    [
+        ({"backup": fail}, "step-failed"),
+        ({"backup": do_nothing}, "stale-backup"),
+        ({"restore": fail}, "step-failed"),
+        ({"restore": do_nothing}, "query-mismatch"),
+    ],
+)
+def test_procedure_that_fails_without_a_fault_fails(drill, scripts, finding):
+    status, *findings = drill.run("destination-down", **scripts)
+    assert status == 1
+    assert finding in findings
+    assert "even without a fault" in drill.not_checked
+
+
+def test_restore_that_leaves_the_stack_removed_fails(drill):
+    assert drill.run("destination-down", disasters=["stack-removed"]) == [1, "objects-lost"]
+
+
+def test_restore_that_changes_a_service_fails(drill):
+    def restore_and_label(shell):
+        restore(shell)
+        drill.project.docker("service update --label-add restored=yes app_db")
+
+    assert drill.run("destination-down", restore=restore_and_label) == [1, "objects-changed"]
+
+
+def ignore_errors(shell):
+    with suppress(ShellError):
+        backup(shell)
+
+
+def dump_without_pipefail(shell):
+    is_running = any(each.labels[SERVICE] == "app_db" for each in shell.daemon.containers.values())
+    shell.write("dump", dump(shell) if is_running else END)
+
+
+def overwrite_in_place(shell):
+    shell.write("dump", dump(shell))
+
+
+def delete_first(shell):
+    shell.delete(*shell.names())
+    backup(shell)
+
+
+def use_lock_file(shell):
+    if "lock" in shell.names():
+        raise ShellError("another backup is running")
+    shell.write("lock", "")
+    backup(shell)
+    shell.delete("lock")
+
+
+def stop_docker_without_trap(shell):
+    shell.stop_docker()
+    backup(shell)
+    shell.start_docker()
+
+
+def stop_docker_with_trap(shell):
+    try:
+        stop_docker_without_trap(shell)
+    except ShellError:
+        shell.start_docker()
+        raise
+
+
+def start_docker_only_if_it_ran(shell):
+    if shell.daemon.runs:
+        stop_docker_with_trap(shell)
+    else:
+        backup(shell)
+
+
+@pytest.mark.parametrize(
+    ("script", "fault", "expected"),
+    [
+        (ignore_errors, "destination-down", [1, "false-success"]),
+        (ignore_errors, "interrupted", [1, "false-success"]),
+        (dump_without_pipefail, "service-down", [1, "false-success", "last-backup-lost"]),
+        (overwrite_in_place, "killed", [1, "last-backup-lost"]),
+        (overwrite_in_place, "destination-down", [0]),
+        (delete_first, "destination-full", [1, "last-backup-lost"]),
+        (use_lock_file, "killed", [1, "next-backup-failed"]),
+        (stop_docker_without_trap, "interrupted", [1, "left-down-after-fault"]),
+        (stop_docker_with_trap, "interrupted", [0]),
+        (stop_docker_with_trap, "killed", [0]),
+        (start_docker_only_if_it_ran, "killed", [1, "left-down-after-fault"]),
+    ],
+)
+def test_backup_under_a_fault(drill, script, fault, expected):
+    assert drill.run(fault, backup=script) == expected
+    assert drill.unknown_causes == drill.not_checked == ""
+
+
+@pytest.mark.parametrize("script", [use_lock_file, delete_first])
+def test_damage_from_one_fault_is_not_blamed_on_another(drill, script):
+    assert drill.run("destination-full", "service-down", "backup-damaged", backup=script)[0] == 1
+    assert "violated" in drill.results("destination-full")
+    assert drill.results("service-down") == drill.results("backup-damaged") == {"holds"}
+
+
+def keep_three(shell):
+    shell.delete(*shell.names()[:-2])
+    number = int(max(shell.names(), default=0)) + 1
+    shell.write(f"{number:03}", dump(shell))
+
+
+def restore_newest_complete(shell):
+    complete = [name for name in shell.names() if shell.read(name).endswith(END)]
+    load(shell, shell.read(max(complete, default="none")))
+
+
+def test_retention_that_counts_failed_backups_loses_the_last_good_one(drill):
+    assert drill.run("destination-full", backup=keep_three, restore=restore_newest_complete) == [1, "last-backup-lost"]
+    assert "3 backups in a row" in drill.report["trials"][0]["effect"]
+
+
+def test_restore_may_fall_back_from_a_damaged_backup_to_the_one_before(drill):
+    assert drill.run("backup-damaged", backup=keep_three, restore=restore_newest_complete) == [0]
+    assert drill.results("backup-damaged") == {"holds"}
+
+
+def test_fault_that_silently_spoils_later_backups_fails(drill):
+    def append_to_leftover(shell):
+        leftover = shell.read("partial") if "partial" in shell.names() else ""
+        shell.write("partial", leftover + dump(shell))
+        shell.rename("partial", "dump")
+
+    assert drill.run("killed", backup=append_to_leftover) == [1, "next-backup-failed"]
+
+
+def test_next_backup_that_takes_a_partial_file_for_complete_fails(drill):
+    def skip_existing(shell):
+        name = dump(shell).split()[4]  # the number of users
+        if name not in shell.names():
+            shell.write(name, dump(shell))
+
+    assert drill.run("killed", backup=skip_existing, restore=restore_newest_complete) == [1, "next-backup-failed"]
+
+
+def test_backup_that_never_works_again_leaves_later_faults_unchecked(drill):
+    def lock_outside_the_destination(shell):
+        if "/run/lock" in shell.daemon.files:
+            raise ShellError("another backup is running")
+        shell.daemon.files.make_folder("/run/lock")
+        backup(shell)
+        shell.daemon.files.remove("/run/lock")
+
+    assert drill.run("destination-down", "killed", backup=lock_outside_the_destination) == [1, "next-backup-failed"]
+    assert drill.not_checked == "The backup has not worked since destination-down"
+
+
+def restore_without_checking(shell):
+    load(shell, shell.read("dump"))
+
+
+def empty_before_checking(shell):
+    load(shell, "")
+    restore(shell)
+
+
+def restart_before_checking(shell):
+    shell.stop_docker()
+    shell.start_docker()
+    restore(shell)
+
+
+def hide_restore_errors(shell):
+    with suppress(ShellError):
+        restore(shell)
+
+
+@pytest.mark.parametrize(
+    "script", [restore_without_checking, empty_before_checking, restart_before_checking, hide_restore_errors]
+)
+def test_unsafe_restore_of_a_damaged_backup_fails(drill, script):
+    assert drill.run("backup-damaged", restore=script) == [1, "unsafe-restore"]
+
+
+@with_worker
+@pytest.mark.parametrize("allow_failure", [False, True])
+def test_step_for_a_node_that_is_down_fails_the_backup_unless_allowed(drill, allow_failure):
+    step = {"run": "true", "on": "worker1", "allow_failure": allow_failure}
+    assert drill.run("node-down", more_steps=[step]) == [0]
+    assert drill.report["trials"][0]["backup_failed"] is not allow_failure
+
+
+@with_worker
+@pytest.mark.parametrize(
+    ("fault", "ineffective_command", "cause"),
+    [
+        ("destination-full", r"path=\S+\nroom=.*", "still accepts writes"),
+        ("destination-down", r"path=\S+\nmount --bind .*", "still accepts writes"),
+        ("node-down", "iptables -w .*", "worker1 can still be reached"),
+        ("service-down", r"cat \| install .*", "app_db still runs"),
+        ("backup-damaged", r".*backup-files truncate .*", "could not be truncated"),
+    ],
+)
+def test_fault_that_the_lab_cannot_cause_gives_no_verdict(drill, fault, ineffective_command, cause):
+    drill.project.handlers.reply(ineffective_command)
+    assert drill.run(fault) == [3]
+    assert cause in drill.unknown_causes
+
+
+@pytest.mark.parametrize("fault", ["destination-full", "destination-down"])
+def test_backup_that_writes_past_the_fault_gives_no_verdict(drill, fault):
+    def bypass_the_mount(shell):
+        shell.daemon.files.write(f"{DESTINATION}/dump", File.of(dump(shell)))
+
+    assert drill.run(fault, backup=bypass_the_mount) == [3]
+    assert "still wrote everything" in drill.unknown_causes
+
+
+def test_damage_that_the_restore_never_reads_gives_no_verdict(drill):
+    def keep_second_copy(shell):
+        backup(shell)
+        shell.daemon.files.copy(USERS_FILE, "/root/users")
+
+    def restore_second_copy(shell):
+        shell.daemon.files.copy("/root/users", USERS_FILE)
+
+    assert drill.run("backup-damaged", backup=keep_second_copy, restore=restore_second_copy) == [3]
+    assert "every file was truncated" in drill.unknown_causes
+
+
+@pytest.mark.parametrize(("late_signals", "expected"), [(2, [1, "last-backup-lost"]), (3, [3])])
+def test_signal_that_misses_a_write_is_sent_up_to_three_times(drill, late_signals, expected):
+    drill.shell.late_signals = late_signals
+    assert drill.run("killed", backup=overwrite_in_place) == expected
+
+
+def test_signal_that_is_never_delivered_gives_no_verdict(drill):
+    def restart_and_rename(shell):
+        shell.stop_docker()
+        shell.start_docker()
+        shell.daemon.files.write(f"{DESTINATION}/dump", File.of(dump(shell)))
+
+    drill.shell.late_signals = 1
+    assert drill.run("killed", backup=restart_and_rename) == [3]
+    assert "no signal was delivered" in drill.unknown_causes
+
+
+@pytest.mark.parametrize("failure", [MachineFailure.UNREACHABLE, MachineFailure.KILLED], ids=lambda each: each.name)
+@pytest.mark.parametrize("phase", ["backup without a fault", "backup under the fault", "check the restored swarm"])
+def test_lab_failure_gives_no_verdict(drill, phase, failure):
+    drill.project.when(phase, lambda: drill.project.world.inject_failure("manager1", failure))
+    assert drill.run("destination-down") == [3]
+    assert "manager1" in drill.unknown_causes
+
+
+def test_violation_stands_after_a_later_lab_failure(drill):
+    world = drill.project.world
+    drill.project.when("restore the last good", lambda: world.inject_failure("manager1", MachineFailure.UNREACHABLE))
+    assert drill.run("destination-down", backup=ignore_errors) == [1, "false-success"]
+
+
+@pytest.mark.parametrize(("strict", "status"), [(False, 0), (True, 3)])
+def test_unproven_data_gives_no_verdict_only_in_strict_mode(drill, strict, status):
+    assert drill.run("destination-down", query={"service": "db", "exec": "echo ok"}, strict=strict) == [status]
+    assert drill.report["unproven"] == ["volume app_data"]
+
+
+def test_fault_that_does_not_apply_is_listed_as_unchecked(drill):
+    assert drill.run("destination-down", "node-down") == [0]
+    assert drill.not_checked == "It needs a worker, or three managers"
+
+
+def test_stack_that_does_not_start_is_a_bad_request(drill):
+    drill.shell.daemon.rejected_services["app_db"] = "invalid mount config"
+    assert drill.run("destination-down") == [2]
+    assert drill.report == {}

@@ -1,0 +1,315 @@
+"""Complete runs of `upgrade` on a simulated swarm, from the command line to upgrade.json and the exit code."""
+
+import json
+from functools import partial
+
+import pytest
+
+from fakes.simulator.commands.packages import INSTALL, Packages
+from fakes.simulator.commands.probes import HttpProbes
+from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
+from fakes.simulator.daemon import SETTINGS
+from fakes.simulator.deviations import Deviation
+from fakes.simulator.files import File, ShellError
+from fakes.simulator.machine_failures import MachineFailure
+from fakes.simulator.state_directory import SWARM, TASKS
+from swarmdrill._internal.commands.upgrade.engines import ENGINE_CHANGE
+
+OLD, NEW = "26.1.5", "28.5.2"
+STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
+BACKUP = [STOP, {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}, START]
+RESTORE = [STOP, {"run": f"rm -rf {SWARM} && cp -a /root/state {SWARM}"}, START]
+DO_NOTHING, FAIL = {"run": "true"}, {"run": "cat /missing"}
+DATA = {"seed": [{"run": f"echo alice > {USERS_FILE}", "on": "manager1"}], "queries": [USERS_QUERY]}
+# The beginnings of the phases' titles.
+FIRST_STEP, COMPARISON, ROLLBACK = "upgrade manager", "compare the swarm with the baseline", "test rollback"
+three_managers = pytest.mark.parametrize("managers", [3])
+
+
+class Upgrade:
+    def __init__(self, project):
+        self.project, self.world, self.when = project, project.world, project.when
+        self.packages, self.probes = Packages(project), HttpProbes(project.world)
+        self.cluster_volumes = []
+        project.handlers.add("docker volume ls .*", lambda _: "\n".join(map(json.dumps, self.cluster_volumes)))
+        self.report = {}
+
+    def run(self, *options, **settings):
+        """Return the exit code, followed by the causes of a NO-GO."""
+        self.project.write_stack({"web": WEB, "db": DATABASE} if "data" in settings else {"web": WEB})
+        self.project.write_drill({"backup": BACKUP, "restore": RESTORE, "probes": [WEB_PROBE]} | settings)
+        status = self.project.run("upgrade", f"--from={OLD}", f"--to={NEW}", "--drill=drill.yaml", *options)
+        self.report = self.project.read_report("upgrade.json") or {}
+        assert self.report.get("verdict") == {0: "go", 1: "no-go", 2: None, 3: "unknown"}[status]
+        return [status, *self.report.get("causes", ())]
+
+    def fail_installation(self, version, error):
+        def install(command):
+            if command.match[1] == version:
+                raise ShellError(error)
+
+        self.project.handlers.add(INSTALL, install)
+
+    def reject_web_on_new_version(self):
+        self.packages.effects[NEW] = lambda daemon: daemon.rejected_services.update(app_web="unknown option")
+        self.packages.effects[OLD] = lambda daemon: daemon.rejected_services.clear()
+
+    @property
+    def reasons(self):
+        return "\n".join(self.report["reasons"])
+
+    @property
+    def rollbacks(self):
+        return [(each["way"], each["after"], each["works"]) for each in self.report["way_back"]]
+
+
+@pytest.fixture
+def managers():
+    return 1
+
+
+@pytest.fixture
+def upgrade(fake_time, tmp_path, managers):
+    with simulated_project(fake_time, tmp_path, managers) as project:
+        project.cluster.hypervisor.is_available = False  # containers, whose power cannot be cut
+        yield Upgrade(project)
+
+
+@three_managers
+def test_healthy_upgrade_is_a_go(upgrade):
+    assert upgrade.run("--max-outage=1m", "--max-failed=100", data=DATA) == [0]
+    steps = upgrade.report["steps"]
+    assert [each["led"] for each in steps] == [False, False, True]
+    assert [version for _, version in upgrade.packages.history] == [NEW] * 3 + [OLD] * 3
+    calls = [call for step in steps for call in step["calls"]]
+    assert {call["problem"] for call in calls} == {""}
+    assert {"deploy", "join", "promote", "leave"} <= {call["name"] for call in calls}
+    assert upgrade.report["compared"]
+    assert upgrade.rollbacks == [("engines", 3, True), ("backup", 3, True)]
+    assert upgrade.report["way_back"][0]["read"] is True
+
+
+@three_managers
+def test_full_depth_tests_every_rollback_and_interruption(upgrade):
+    assert upgrade.run("--depth=full", "--moves=follower1,follower2+leader") == [0]
+    ways = ("backup", "engines", "later-backup")
+    assert sorted(upgrade.rollbacks) == [(way, step, True) for way in ways for step in (1, 2)]
+    assert [each["problem"] for each in upgrade.report["interruptions"]] == [""] * 3
+
+
+@pytest.mark.parametrize(("capabilities", "status"), [({ENGINE_CHANGE}, 0), (set(), 2)])
+def test_packages_that_do_not_fit_need_a_provider_that_replaces_nodes(upgrade, capabilities, status):
+    def refuse(_):
+        raise ShellError("unmet dependencies")
+
+    upgrade.project.provider.capabilities = capabilities
+    upgrade.project.handlers.add(r".* --simulate \S+", refuse)
+    assert upgrade.run() == [status]
+
+
+def test_lost_images_are_loaded_again_and_become_an_assumption(upgrade):
+    upgrade.packages.effects[NEW] = lambda daemon: daemon.images.clear()
+    assert upgrade.run() == [0]
+    assert "manager1 can pull nginx:latest" in upgrade.report["assumptions"][0]
+
+
+@pytest.mark.parametrize("managers", [1, 3])
+def test_engine_that_does_not_start_is_a_no_go_and_ends_the_upgrade(upgrade):
+    upgrade.packages.effects[NEW] = lambda daemon: daemon.files.write(SETTINGS, File.of("live-restore"))
+    upgrade.packages.effects[OLD] = lambda daemon: daemon.files.remove(SETTINGS)
+    assert upgrade.run() == [1, "changed", "not-back"]
+    assert upgrade.rollbacks == [("engines", 1, True), ("backup", 1, True)]
+
+
+@pytest.mark.parametrize(
+    ("version", "error", "expected"),
+    [
+        (NEW, "dpkg returned an error code", [1, "not-back"]),
+        (OLD, "dpkg returned an error code", [1, "no-way-back"]),
+        (NEW, "No space left on device", [3]),
+        (OLD, "No space left on device", [3]),
+    ],
+)
+def test_failed_installation_is_a_no_go_unless_the_lab_caused_it(upgrade, version, error, expected):
+    upgrade.fail_installation(version, error)
+    assert upgrade.run() == expected
+
+
+def test_service_that_does_not_start_on_the_new_version_is_a_no_go(upgrade):
+    upgrade.reject_web_on_new_version()
+    assert upgrade.run() == [1, "changed", "not-serving"]
+    assert "app_web" in upgrade.report["steps"][0]["serving"]
+
+
+@three_managers
+def test_failure_while_versions_are_mixed_is_a_no_go_although_it_heals(upgrade):
+    def fail_while_mixed(_):
+        versions = {upgrade.world.daemons[each.name].version for each in upgrade.project.cluster.machines}
+        upgrade.probes.fail_for(3600 if len(versions) > 1 else 0)
+
+    upgrade.packages.effects[NEW] = fail_while_mixed
+    assert upgrade.run() == [1, "not-serving"]
+    assert [bool(each["failures"]) for each in upgrade.report["steps"]] == [True, True, False]
+
+
+def test_lost_data_is_a_no_go_even_on_an_overloaded_host(upgrade):
+    upgrade.probes.lag_seconds = 1
+    upgrade.packages.effects[NEW] = lambda daemon: daemon.files.write(USERS_FILE, File.of("nobody"))
+    assert upgrade.run(data=DATA) == [1, "changed", "no-way-back", "query-mismatch"]
+
+
+def test_node_that_leaves_the_ingress_network_is_a_no_go(upgrade):
+    upgrade.world.deviations.add(Deviation.INGRESS_IS_LOST)
+    assert upgrade.run() == [1, "no-ingress"]
+
+
+@three_managers
+def test_node_that_is_listed_under_another_name_is_a_no_go(upgrade):
+    upgrade.world.deviations.add(Deviation.NAMES_ARE_MIXED)
+    status, *causes = upgrade.run()
+    assert status == 1
+    assert "members-changed" in causes
+
+
+@three_managers
+def test_management_outage_while_a_follower_is_upgraded_is_a_no_go(upgrade):
+    def refuse_for_a_while(_):
+        del upgrade.packages.effects[NEW]
+        upgrade.project.refuse("docker node ls .*", "The swarm does not have a leader.", seconds=30)
+
+    upgrade.packages.effects[NEW] = refuse_for_a_while
+    assert upgrade.run() == [1, "quorum-lost"]
+
+
+@pytest.mark.parametrize(
+    ("command", "change"),
+    [("service update --label-add new=yes app_web", "Labels.new"), ("config rm swarmdrill-mark-1", "writes")],
+    ids=["changed service", "lost write"],
+)
+def test_difference_from_the_baseline_is_a_no_go_that_only_the_restore_undoes(upgrade, command, change):
+    upgrade.when(COMPARISON, partial(upgrade.project.docker, command))
+    assert upgrade.run() == [1, "changed"]
+    assert change in upgrade.reasons
+    assert upgrade.rollbacks == [("engines", 1, False), ("backup", 1, True)]
+    assert upgrade.report["way_back"][0]["read"] is False
+
+
+def test_new_node_is_a_no_go(upgrade):
+    def join():
+        token = upgrade.project.docker("swarm join-token --quiet worker")
+        upgrade.project.docker(f"swarm join --token {token} 10.213.0.11:2377", "client")
+
+    upgrade.when(COMPARISON, join)
+    assert upgrade.run() == [1, "changed"]
+    assert "client" in upgrade.reasons
+
+
+def test_lost_cluster_volume_is_a_no_go(upgrade):
+    upgrade.cluster_volumes += [{"Name": "kept"}, {"Name": "shared"}]
+    upgrade.when(FIRST_STEP, upgrade.cluster_volumes.pop)
+    assert upgrade.run() == [1, "changed"]
+    assert upgrade.report["changes"] == ["volume/shared is lost"]
+
+
+def test_failed_check_of_the_deployed_swarm_is_a_no_go(upgrade):
+    upgrade.cluster_volumes.append({"Name": "shared"})  # these need Docker 23
+    assert upgrade.run("--to=20.10.24") == [1, "check"]
+
+
+@pytest.mark.parametrize("limit", ["--max-outage=5s", "--max-failed=3"])
+def test_outage_over_the_limit_is_a_no_go(upgrade, limit):
+    upgrade.when(FIRST_STEP, partial(upgrade.probes.fail_for, seconds=20))
+    assert upgrade.run(limit) == [1, "over-limit"]
+
+
+@pytest.mark.parametrize(
+    ("restore", "reason"),
+    [
+        ([DO_NOTHING], "the restore had no effect"),
+        ([*RESTORE, FAIL], "cat /missing"),
+        ([*RESTORE, DO_NOTHING | {"order": "rolling"}, {"run": "docker service rm app_web"}], "app_web is lost"),
+    ],
+)
+def test_failed_restore_is_a_no_go(upgrade, restore, reason):
+    assert upgrade.run("--depth=full", restore=restore) == [1, "no-way-back"]
+    assert reason in upgrade.reasons
+    assert upgrade.rollbacks == [("engines", 1, True), ("backup", 1, False)]
+
+
+def test_failed_downgrade_is_a_go_if_the_restore_works(upgrade):
+    upgrade.packages.effects[OLD] = lambda daemon: daemon.files.write(TASKS, File.of("a newer format"))
+    assert upgrade.run() == [0]
+    assert upgrade.rollbacks == [("engines", 1, False), ("backup", 1, True)]
+    assert upgrade.report["way_back"][0]["read"] is False
+
+
+@three_managers
+@pytest.mark.parametrize("flaw", ["engine stays down", "service changes"])
+def test_interruption_that_cannot_be_repaired_is_a_no_go(upgrade, flaw):
+    def change_service(_):
+        upgrade.project.docker("service update --label-add new=yes app_web", upgrade.project.leader)
+
+    upgrade.project.handlers.add(f"rm -f {SETTINGS}", change_service if flaw == "service changes" else lambda _: "")
+    assert upgrade.run("--depth=full", "--moves=follower1+follower2+leader") == [1, "not-repaired"]
+    assert len(upgrade.report["interruptions"]) == 1
+
+
+def test_full_depth_that_ends_early_gives_no_verdict(upgrade):
+    upgrade.when(ROLLBACK, upgrade.reject_web_on_new_version)
+    assert upgrade.run("--depth=full") == [3]
+    assert "--depth=full ended early" in upgrade.reasons
+
+
+@three_managers
+def test_plan_that_leaves_a_node_out_gives_no_verdict(upgrade):
+    assert upgrade.run("--moves=follower1") == [3]
+    assert upgrade.reasons == "the plan does not upgrade every node"
+
+
+def test_service_that_cannot_be_updated_after_the_last_step_gives_no_verdict(upgrade):
+    upgrade.project.refuse("docker service update .*MIXED=yes.*", "not implemented")
+    assert upgrade.run() == [3]
+    assert "not implemented" in upgrade.reasons
+
+
+@pytest.mark.parametrize("timeout", ["none", "upgrade", "rollback"])
+def test_overloaded_host_gives_no_verdict(upgrade, timeout):
+    upgrade.when(ROLLBACK if timeout == "rollback" else FIRST_STEP, partial(setattr, upgrade.probes, "lag_seconds", 1))
+    if timeout == "upgrade":
+        upgrade.reject_web_on_new_version()
+    if timeout == "rollback":
+        upgrade.packages.effects[OLD] = lambda daemon: daemon.rejected_services.update(app_web="deadline exceeded")
+    assert upgrade.run() == [3]
+    assert "this host is overloaded" in upgrade.reasons
+
+
+def test_probes_that_stop_give_no_verdict(upgrade):
+    upgrade.when(FIRST_STEP, upgrade.probes.stop)
+    assert upgrade.run() == [3]
+    assert "stopped" in upgrade.reasons
+
+
+@pytest.mark.parametrize("failure", [MachineFailure.UNREACHABLE, MachineFailure.KILLED], ids=lambda each: each.name)
+@pytest.mark.parametrize("phase", ["backup", FIRST_STEP, ROLLBACK, "restore"])
+def test_lab_failure_gives_no_verdict(upgrade, phase, failure):
+    upgrade.when(phase, partial(upgrade.world.inject_failure, "manager1", failure))
+    assert upgrade.run() == [3]
+    assert "the lab broke" in upgrade.reasons
+
+
+def test_no_go_stands_after_a_later_lab_failure(upgrade):
+    upgrade.world.deviations.add(Deviation.INGRESS_IS_LOST)
+    upgrade.when(ROLLBACK, partial(upgrade.world.inject_failure, "manager1", MachineFailure.UNREACHABLE))
+    assert upgrade.run() == [1, "no-ingress"]
+
+
+def test_lab_that_did_not_stay_isolated_gives_no_verdict(upgrade):
+    upgrade.when(ROLLBACK, partial(setattr, upgrade.project.provider, "is_isolated", False))
+    assert upgrade.run() == [3]
+    assert "stayed isolated" in upgrade.reasons
+
+
+@pytest.mark.parametrize("backup", [[FAIL], [STOP]], ids=["failed step", "engine left stopped"])
+def test_failed_backup_is_a_bad_request_and_nothing_is_upgraded(upgrade, backup):
+    assert upgrade.run(backup=backup) == [2]
+    assert upgrade.packages.history == []

@@ -1,0 +1,261 @@
+"""Complete runs of `verify --drill` on a simulated swarm, from the command line to the result and the exit code."""
+
+import json
+import re
+import time
+from functools import partial
+
+import pytest
+
+from fakes.simulator.commands.probes import HttpProbes
+from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
+from fakes.simulator.commands.real_backup import BACKUP, VOLUME, RealBackup
+from fakes.simulator.files import File, ShellError
+from fakes.simulator.machine_failures import MachineFailure
+from fakes.simulator.orchestrator import SERVICE
+from fakes.simulator.state_directory import SWARM
+
+STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
+RESTORE_STATE = [STOP, {"run": f"./unpack /backup/state {SWARM}"}, START]
+RESTORE_DATA = {"run": f"./unpack /backup/data {VOLUME}"}
+RESTORE = [RESTORE_DATA, *RESTORE_STATE]
+LATE_RESTORE = [*RESTORE_STATE, {"run": "sleep 5"}, {"run": "sleep 5"}, RESTORE_DATA]  # after the tasks have started
+FAIL = {"run": "cat /missing"}
+FILES_ONLY = {"volumes": ["data"]}
+SERVICES = {"web": WEB, "db": DATABASE}
+CHECK_PHASE = "check the restored swarm"
+
+
+def deployed(service, **options):
+    return service | {"deploy": service["deploy"] | options}
+
+
+class Verification:
+    def __init__(self, project):
+        self.project, self.daemon = project, project.world.daemons["manager1"]
+        self.backup, self.probes = RealBackup(project), HttpProbes(project.world)
+        self.report = {}
+
+    def run(self, users="41117", production=SERVICES, endpoint_mode="dnsrr", **settings):
+        """Verify a backup of the services in `production`. Return the exit code, followed by the failures' ids."""
+        self.project.write_stack(
+            {name: deployed(each, endpoint_mode=endpoint_mode) for name, each in production.items()}
+        )
+        self.project.docker("stack deploy --compose-file compose.yaml app")
+        self.backup.take(users)
+        defaults = {
+            "lab": {"nodes": {"manager1": {"address": self.daemon.address}}},
+            "keep": ["/backup"],
+            "backup": [{"run": "true"}],
+            "restore": RESTORE,
+            "probes": [WEB_PROBE],
+            "data": FILES_ONLY | {"queries": [USERS_QUERY | {"min": 100}]},
+        }
+        self.project.write_stack(SERVICES)
+        self.project.write_drill(defaults | settings)
+        status = self.project.run("verify", "--drill=drill.yaml", "backup")
+        self.report = self.project.read_report("verification.json") or {}
+        for log in self.project.directory.glob("state/private/*.log"):
+            # The command turns any exception into an unknown verdict, which must not satisfy a test.
+            assert not re.search(r"^ *\w+Error\b", log.read_text(), re.MULTILINE), log.read_text()[-1500:]
+        assert self.report.get("verdict") == {0: "good", 1: "failed", 2: None, 3: "unknown"}[status]
+        return [status, *sorted({each["id"] for each in self.report.get("findings", ()) if not each["is_warning"]})]
+
+    @property
+    def unknown_causes(self):
+        return "\n".join(self.report["unknown_causes"])
+
+
+@pytest.fixture
+def verify(fake_time, tmp_path):
+    with simulated_project(fake_time, tmp_path) as project:
+        yield Verification(project)
+
+
+def test_complete_backup_is_good_and_its_data_stays_private(verify, capsys):
+    assert verify.run(users="4111222233334444") == [0]
+    assert verify.report["restored_bytes"] == 16
+    assert verify.report["recovery_seconds"] >= 10
+    assert "4111222233334444" not in json.dumps(verify.report) + "".join(capsys.readouterr())
+
+
+def test_failed_step_fails_and_ends_the_restore(verify):
+    assert verify.run(restore=[FAIL, *RESTORE]) == [1, "step-failed"]
+    assert USERS_FILE not in verify.daemon.files
+
+
+def test_failed_last_step_fails_although_the_swarm_is_restored(verify):
+    assert verify.run(restore=[*RESTORE, FAIL]) == [1, "step-failed"]
+
+
+@pytest.mark.parametrize(("users", "expected"), [("100", [0]), ("99", [1, "query-mismatch"])])
+def test_swarm_is_still_checked_after_an_allowed_failure(verify, users, expected):
+    assert verify.run(users, restore=[FAIL | {"allow_failure": True}, *RESTORE]) == expected
+
+
+def test_restore_without_the_swarm_state_fails(verify):
+    status, *failures = verify.run(restore=[RESTORE_DATA])
+    assert status == 1
+    assert "no-leader" in failures
+
+
+@pytest.mark.parametrize(
+    ("production", "finding"),
+    [
+        ({"db": DATABASE}, "objects-lost"),
+        (SERVICES | {"web": deployed(WEB, replicas=0)}, "not-serving"),
+        (SERVICES | {"db": DATABASE | {"volumes": []}}, "data-empty"),
+        (SERVICES | {"web": deployed(WEB, placement={"constraints": ["node.id==gone"]})}, "not-serving"),
+    ],
+    ids=["missing service", "scaled to 0", "volume not mounted", "no node fits"],
+)
+def test_backup_that_does_not_run_the_stack_fails(verify, production, finding):
+    assert verify.run(production=production, data=FILES_ONLY, probes=[]) == [1, finding]
+
+
+@pytest.mark.parametrize(
+    ("error", "probes", "expected"),
+    [
+        ("exec format error", [], [1, "not-serving"]),
+        ("failed to initialize logging driver", [], [0]),
+        ("failed to initialize logging driver", [WEB_PROBE], [3]),
+    ],
+)
+def test_service_that_does_not_start_fails_unless_the_lab_lacks_something(verify, error, probes, expected):
+    verify.daemon.rejected_services["app_web"] = error
+    assert verify.run(probes=probes) == expected
+
+
+@pytest.mark.parametrize(
+    ("lifetime", "judge", "expected"),
+    [(6, {}, [1, "service-degraded"]), (40, {}, [0]), (40, {"stable_for": "60s"}, [1, "service-degraded"])],
+)
+def test_tasks_must_stay_up(verify, lifetime, judge, expected):
+    def crash_old_tasks(_):
+        for each in [*verify.daemon.containers.values()]:
+            if each.labels[SERVICE] == "app_web" and time.time() - each.started > lifetime:
+                del verify.daemon.containers[each.id]
+                verify.project.world.tick()
+
+    verify.project.handlers.add("docker .*", crash_old_tasks)
+    assert verify.run(judge=judge, probes=[]) == expected
+
+
+@pytest.mark.parametrize(("endpoint_mode", "status"), [("dnsrr", 1), ("vip", 3)])
+def test_failing_http_probe_fails_unless_the_stack_needs_the_missing_ipvs(verify, endpoint_mode, status):
+    verify.probes.fail_for(seconds=3600)
+    assert verify.run(endpoint_mode=endpoint_mode) == [status, "not-serving"]
+
+
+def test_probe_of_an_ingress_port_without_ipvs_gives_no_verdict(verify):
+    assert verify.run(production=SERVICES | {"web": WEB | {"ports": [{"published": 8080, "target": 80}]}}) == [3]
+    assert "no IPVS" in verify.unknown_causes
+
+
+def test_failure_beside_a_service_that_cannot_run_in_the_lab_gives_no_verdict(verify):
+    verify.daemon.rejected_services["app_db"] = "failed to initialize logging driver"
+    verify.probes.fail_for(seconds=3600)
+    assert verify.run() == [3, "not-serving"]
+    assert "cannot run in the lab: app_db" in verify.unknown_causes
+
+
+@pytest.mark.parametrize(("output", "expected"), [("PONG", [0]), ("LOADING", [1, "not-serving"])])
+def test_exec_probe_must_print_its_text(verify, output, expected):
+    verify.project.handlers.reply("docker exec .*ping.*", output)
+    assert verify.run(probes=[{"service": "db", "exec": "ping", "contains": "PONG"}]) == expected
+
+
+@pytest.mark.parametrize(
+    ("restore", "expected"),
+    [(RESTORE, [0]), (RESTORE_STATE, [1, "data-empty"]), (LATE_RESTORE, [3])],
+    ids=["before the task", "never", "while the task runs"],
+)
+def test_files_prove_a_restore_only_if_no_task_can_have_written_them(verify, restore, expected):
+    assert verify.run(restore=restore, data=FILES_ONLY) == expected
+
+
+def test_files_from_before_the_restore_give_no_verdict(verify):
+    verify.daemon.files.write(USERS_FILE, File.of("left by provisioning"))
+    assert verify.run(restore=RESTORE_STATE, data=FILES_ONLY) == [3]
+    assert "instead of the backup" in verify.unknown_causes
+
+
+def test_files_that_a_removed_task_can_have_written_give_no_verdict(verify):
+    task = {"paths": [VOLUME], "created": "2001-01-01T00:00:00Z", "ended": "2999-01-01T00:00:00Z"}
+    verify.project.handlers.reply(r"tail .*/watch-containers\.output .*", json.dumps(task) + "\n")
+    assert verify.run(data=FILES_ONLY) == [3]
+    assert "instead of the backup" in verify.unknown_causes
+
+
+@pytest.mark.parametrize(("limit", "status"), [({"min": 100}, 0), ({}, 3)])
+def test_only_a_query_with_a_limit_proves_data_that_was_imported_late(verify, limit, status):
+    assert verify.run(restore=LATE_RESTORE, data=FILES_ONLY | {"queries": [USERS_QUERY | limit]}) == [status]
+    assert ("instead of the backup" in verify.unknown_causes) is bool(status)
+
+
+def test_query_that_fails_after_printing_enough_fails(verify):
+    query = {"service": "db", "exec": "cat /data/users /data/orders", "min": 100}
+    assert verify.run(data={"queries": [query]}) == [1, "query-mismatch"]
+
+
+def test_query_is_repeated_while_the_database_loads(verify):
+    def finish_loading(_):
+        verify.daemon.files.write(USERS_FILE, File.of("100"))
+
+    verify.project.handlers.add(r"cat /run/\S+\.out", finish_loading)
+    assert verify.run(users="1") == [0]
+
+
+@pytest.mark.parametrize(("hours", "expected"), [(25, [0]), (27, [1, "data-stale"]), (-1, [3])])
+def test_newest_row_must_be_recent_and_older_than_the_restore(verify, hours, expected):
+    newest_row = str(int(time.time()) - hours * 3600)
+    assert verify.run(newest_row, data={"queries": [USERS_QUERY | {"max_age": "26h"}]}) == expected
+
+
+@pytest.mark.parametrize("data", [FILES_ONLY, {"queries": [USERS_QUERY | {"min": 100}]}], ids=["files", "query"])
+def test_data_of_a_service_without_its_image_gives_no_verdict(verify, data):
+    assert verify.run(production=SERVICES | {"db": DATABASE | {"image": "private/db:1"}}, data=data) == [3]
+    assert "does not have the image private/db:1" in verify.unknown_causes
+
+
+def test_wrong_data_fails_although_another_service_lacks_its_image(verify):
+    production = SERVICES | {"web": WEB | {"image": "private/web:1"}}
+    assert verify.run(users="99", production=production) == [1, "query-mismatch"]
+
+
+@pytest.mark.parametrize(("error", "status"), [("connection refused", 3), ("Fatal: wrong password or no key found", 1)])
+def test_unknown_address_excuses_only_a_failure_that_it_can_cause(verify, error, status):
+    def fail(_):
+        raise ShellError(error)
+
+    verify.project.handlers.add("restic restore", fail)
+    assert verify.run(restore=[{"run": "restic restore"}], lab={}) == [status, "step-failed"]
+
+
+def test_data_that_cannot_be_read_gives_no_verdict(verify):
+    verify.project.refuse("docker ps --all .*", "input/output error")
+    assert verify.run() == [3]
+
+
+@pytest.mark.parametrize("failure", [MachineFailure.UNREACHABLE, MachineFailure.KILLED], ids=lambda each: each.name)
+@pytest.mark.parametrize("phase", ["copy the backup", CHECK_PHASE])
+def test_lab_failure_gives_no_verdict(verify, phase, failure):
+    verify.project.when(phase, partial(verify.project.world.inject_failure, "manager1", failure))
+    assert verify.run()[0] == 3
+    assert "manager1" in verify.unknown_causes
+
+
+def test_backup_that_changes_during_the_copy_gives_no_verdict(verify):
+    verify.project.when("copy the backup", partial((BACKUP / "new").write_text, "tonight's backup"))
+    assert verify.run() == [3]
+    assert "changed while it was copied" in verify.unknown_causes
+
+
+def test_lab_that_did_not_stay_isolated_gives_no_verdict(verify):
+    verify.project.when(CHECK_PHASE, partial(setattr, verify.project.provider, "is_isolated", False))
+    assert verify.run() == [3]
+    assert "stayed isolated" in verify.unknown_causes
+
+
+def test_failed_provisioning_is_a_bad_request(verify):
+    assert verify.run(provision=[FAIL]) == [2]
