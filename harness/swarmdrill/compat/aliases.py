@@ -116,7 +116,7 @@ def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
 
 
 def _descendants(owner: type) -> Iterator[type]:
-    for subclass in type.__subclasses__(owner):
+    for subclass in owner.__subclasses__():
         yield subclass
         yield from _descendants(subclass)
 

@@ -58,7 +58,7 @@ class Stubs:
 
     def _places(self, module: str) -> dict[str, str]:
         """Map each name that a current module defines, or imports from this package, to its `module:name`."""
-        places = {}
+        places: dict[str, str] = {}
         for node in self._statements(module):
             if isinstance(node, ast.ImportFrom) and node.module and node.module.startswith("swarmdrill."):
                 source = node.module.removeprefix("swarmdrill.")
@@ -116,7 +116,7 @@ class Stubs:
         decorators = " ".join(map(ast.unparse, owner.decorator_list))
         if "dataclass" not in decorators:
             return {}
-        fields = {}
+        fields: dict[str, tuple[str, bool]] = {}
         places = self._places(place.partition(":")[0])
         for base in map(ast.unparse, reversed(owner.bases)):
             fields |= self._fields(places[base]) if base in places else {}

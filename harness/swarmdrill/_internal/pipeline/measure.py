@@ -72,7 +72,7 @@ def measure_costs(
 
 def _measure_rto(monitor: Monitor, recovery: RecoveryTimes, required_responses: Mapping[str, int]) -> float | None:
     """Return the seconds until both service and data were back, or None if neither probes nor tasks can show it."""
-    services_ran_at = next((span.ended for span in recovery.spans if span.what == Milestone.SERVICES_RUN), None)
+    services_ran_at = next((span.ended for span in recovery.spans if span.what == Milestone.SERVICES_RUN.value), None)
     if not required_responses and services_ran_at is None:
         return None
     probe_samples = combine_samples(monitor.samples(), required_responses) if required_responses else []
@@ -185,7 +185,7 @@ def time_recovery_phases(
     }
     end_by_phase = {}
     for span in confirmed_phases:
-        if span.what == Milestone.SERVICES_RUN:
+        if span.what == Milestone.SERVICES_RUN.value:
             end_by_phase[span.what] = _find_tasks_running_time(monitor.task_samples, started_at, span.ended)
         else:
             end_by_phase[span.what] = _find_phase_end(span, samples_by_phase.get(span.what, ()), started_at)
@@ -203,7 +203,7 @@ def time_recovery_phases(
 def _find_phase_end(confirmed: Span, all_samples: Sequence[Sample], started_at: float) -> float:
     """Return when a phase's samples began to pass for good, or the confirmed end if they do not end with a pass."""
     samples = [each for each in all_samples if each.at >= started_at and each.was_observed]
-    if confirmed.what != Milestone.PROBES_PASS:  # for probes, a later failure is real and delays the phase's end
+    if confirmed.what != Milestone.PROBES_PASS.value:  # for probes, a later failure is real and delays the end
         # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
         samples = [each for each in samples if each.at <= confirmed.ended]
     return last_recovery_time(samples) if samples and samples[-1].passed else confirmed.ended

@@ -53,7 +53,7 @@ class RecoveryTimes:
             problems = checks.assess(replace(baseline, stable_seconds=0), observation, phase_checks).problems
             if problems:
                 self.problems[str(name)] = join_messages(problems)
-            elif all(span.what != name for span in self.spans):  # the phase has just finished
+            elif all(span.what != as_message(name) for span in self.spans):  # the phase has just finished
                 began = self.spans[-1].ended if self.spans else self.began
                 self.spans.append(Span(as_message(name), began, ended=time.time()))
 

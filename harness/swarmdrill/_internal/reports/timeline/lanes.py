@@ -142,7 +142,7 @@ class _Canvas:
                 (timing.cluster_spans[0].began, span.ended)  # from the start of the recovery to the end of this phase
                 for timing in self._timeline.timings
                 for span in timing.cluster_spans
-                if span.what == phase
+                if span.what == as_message(phase)
             ]
             for began, ended in intervals:
                 # The "leaderless" style is borrowed for its colour; these boxes are not about the leader.
