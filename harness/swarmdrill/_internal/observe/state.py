@@ -18,6 +18,7 @@ from swarmdrill._internal.lab.swarm.api.lists import CONFIGS, NODES, SECRETS, TA
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS
 from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.replies import EngineRefused, is_leaderless_error, short_error
+from swarmdrill._internal.lab.workload.image_names import without_alias
 
 SETTLED_SECONDS = 30
 SWARM_NETWORKS = ("--filter", "driver=overlay", "--filter", "scope=swarm")
@@ -105,6 +106,7 @@ def _read_state(engine: Engine) -> ClusterState:
         objects.append(_parse_object("node", node["Description"].get("Hostname", ""), node))
     task_states = _read_desired_task_states(engine, why)
     for service in listing.inspect_objects(engine, "service", why=why):
+        _restore_image_name(service["Spec"])
         with_tasks = {**service, "Tasks": task_states.get(service["ID"])}
         objects.append(_parse_object("service", service["Spec"]["Name"], with_tasks))
     for kind, endpoint in (("secret", SECRETS), ("config", CONFIGS)):
@@ -112,6 +114,14 @@ def _read_state(engine: Engine) -> ClusterState:
         objects += [_parse_object(kind, each["Spec"]["Name"], _decode_data(each)) for each in documents]
     objects += [_parse_object("network", each["Name"], each) for each in _read_networks(engine, why)]
     return ClusterState(tuple(sorted(objects, key=lambda each: (each.kind, each.name, each.id))))
+
+
+def _restore_image_name(spec: dict[str, Any]) -> None:
+    """Replace the lab's alias for an image with the user's name for it, which a redeployed stack has again."""
+    container = spec.get("TaskTemplate", {}).get("ContainerSpec")
+    for fields, key in ((container, "Image"), (spec.get("Labels"), "com.docker.stack.image")):
+        if fields and key in fields:
+            fields[key] = without_alias(fields[key])
 
 
 def _read_networks(engine: Engine, why: Message) -> tuple[Any, ...]:

@@ -22,6 +22,7 @@ from swarmdrill._internal.pipeline.execution import servers
 from swarmdrill._internal.pipeline.execution.procedure import UserProcedure, create_procedure
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.execution.steps import StepRunner
+from swarmdrill._internal.pipeline.execution.supplied_images import SuppliedImage
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
 from swarmdrill._internal.pipeline.monitoring.canary import CanaryObjects
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
@@ -146,6 +147,7 @@ class Deployment:
     required_responses: Mapping[str, int] = field(default_factory=dict)  # how many nodes must answer each probe
     image_ids: Mapping[str, str] = field(default_factory=dict)  # by image name
     canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
+    supplied_images: Mapping[str, SuppliedImage] = field(default_factory=dict)  # by service
 
     @property
     def services_that_never_ran(self) -> dict[str, Service]:

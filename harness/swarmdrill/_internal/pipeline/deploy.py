@@ -1,20 +1,30 @@
 """Run the first stage of a drill: deploy the user's stacks, start monitoring and record the baseline."""
 
 import re
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, UsageProblem
-from swarmdrill._internal.base.messages import message, summarize_error
+from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.waiting import Answer, done_if
 from swarmdrill._internal.judge.attribution import timeout_finding
+from swarmdrill._internal.judge.observation import Observation
+from swarmdrill._internal.judge.services import fails_to_start, is_deployed
 from swarmdrill._internal.judge.task_errors import is_missing_image_error
 from swarmdrill._internal.lab.swarm.formation import recreate_swarm
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import create_network
+from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import logins, network, prerequisites, provisioning, servers
 from swarmdrill._internal.pipeline.execution.steps import require_steps_succeeded
+from swarmdrill._internal.pipeline.execution.supplied_images import (
+    describe_aliases,
+    find_replaced_images,
+    protect_from_pulls,
+)
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
 from swarmdrill._internal.pipeline.monitoring.canary import CANARY, CanaryObjects
@@ -27,6 +37,7 @@ _FAILS_ON_EVERY_NODE = re.compile(
     r"executable file not found|exec: .*no such file|unable to find (user|group)|invalid mount (target|source)"
 )
 _FAILS_ON_THIS_NODE = re.compile("invalid mount config|missing plugin|error mounting")
+_LATE_START_SECONDS = 60
 
 
 def is_permanent_task_error(error: str, *, nodes_differ: bool) -> bool:
@@ -43,13 +54,15 @@ def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False)
     request = context.request
     with servers.attribute_errors_to_failed_servers(context.cluster):
         _prepare_lab(context)
+        supplied_images = protect_from_pulls(request.stacks, context.roles)
+        context.step_runner.remarks += describe_aliases(request.stacks)
         canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
         provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.as_host)
         context.monitor.start()
         if probe_restarts_last:
             context.monitor.restart_probe_tasks()
         with trace.phase("wait until the stack serves requests"):
-            return _record_deployment(Deployment(context, canaries=canaries))
+            return _record_deployment(Deployment(context, canaries=canaries, supplied_images=supplied_images))
 
 
 def _prepare_lab(context: DrillContext) -> None:
@@ -73,6 +86,7 @@ def _record_deployment(deployment: Deployment) -> Deployment:
     cannot_start = partial(is_permanent_task_error, nodes_differ=context.drill.has_setup_steps)
     try:
         wait_until_deployed(observer, cannot_start, context.drill.judge.stable_for or 0)
+        _require_supplied_images(deployment)
         context.data_tracker.seed(context.roles)
         deployment = _calibrate_probes(deployment)
     except ConditionNotMet as problem:
@@ -85,9 +99,33 @@ def _record_deployment(deployment: Deployment) -> Deployment:
         text = message("the stack does not serve requests even before the backup: {why}", why=summary)
         raise error_class(text) from None
     observer.read_probes = deployment.read_probes  # `deployment` is now the calibrated copy
-    baseline = record_baseline(observer)
+    baseline = _record_baseline_after_late_starts(observer)
     context.data_tracker.start(context.cluster, baseline)
     return replace(deployment, baseline=baseline)
+
+
+def _require_supplied_images(deployment: Deployment) -> None:
+    """Raise UsageProblem if a registry that came up only with the stacks has replaced a supplied image."""
+    if replaced := find_replaced_images(deployment.supplied_images, deployment.context.cluster):
+        advice = message("Swarm pulled it from a registry. Give the supplied image a tag that no registry has.")
+        raise UsageProblem(message("{lines:lines}", lines=[*(each.text for each in replaced), advice]))
+
+
+def _record_baseline_after_late_starts(observer: Observer) -> Observation:
+    """Record the baseline. A crashing service first gets more time: it may need a database that has just started."""
+    baseline = record_baseline(observer)
+    retrying = [name for name, each in (baseline.services or {}).items() if fails_to_start(each) and each.scheduled]
+    if not retrying:
+        return baseline
+
+    def poll() -> Answer[Message]:
+        current = observer.observe_basics().services or {}
+        have_started = all(name in current and is_deployed(current[name]) for name in retrying)
+        return done_if(message("no task is stable yet"), holds=have_started)
+
+    with suppress(ConditionNotMet):  # the baseline then shows that they never ran
+        observer.cluster.wait(message("every service runs"), poll, seconds=_LATE_START_SECONDS)
+    return record_baseline(observer)
 
 
 def _calibrate_probes(deployment: Deployment) -> Deployment:

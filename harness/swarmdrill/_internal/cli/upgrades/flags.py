@@ -54,6 +54,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_flag(plan, "--plan", message("print the plan and exit"))
     add("--max-outage", metavar="TIME", help=message("NO-GO if a service outage lasts longer than this: 5s"))
     add("--max-failed", metavar="N", type=int, help=message("NO-GO if more than N requests fail"))
+    failing_help = message("rehearse although this service never runs; may be repeated")
+    add_repeatable(plan, "--allow-failing", "SERVICE", failing_help)
     checks = parser.add_argument_group(message("preflight checks (without --from, only these run)"))
     add_option(checks, "--check-context", "NAME", message("check the swarm of this Docker context (read-only)"))
     add_path(checks, "--backup", "PATH", message("check this backup"), action="append", default=[])

@@ -72,6 +72,7 @@ def build_request(
         max_outage=max_outage,
         max_failed=arguments.max_failed,
         daemon_json=read_daemon_json(arguments),
+        allow_failing=tuple(getattr(arguments, "allow_failing", ())),
     )
 
 

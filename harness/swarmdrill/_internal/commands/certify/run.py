@@ -36,6 +36,7 @@ from swarmdrill._internal.pipeline.docker_failures import read_engine_logs
 from swarmdrill._internal.pipeline.execution import servers
 from swarmdrill._internal.pipeline.execution.disasters import DisasterTarget, cause_disaster
 from swarmdrill._internal.pipeline.execution.roles import current_leader
+from swarmdrill._internal.pipeline.execution.supplied_images import find_replaced_images
 from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
 from swarmdrill._internal.pipeline.recovery import list_not_checked
@@ -70,6 +71,7 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
                     _cause_disaster(context, disaster, restore_point)
                 restored = _restore(deployment, disaster, restore_point)
                 measurements = _measure_and_check_targets(deployment, restored, disaster_began_at)
+                context.journal.findings += find_replaced_images(deployment.supplied_images, context.cluster)
     except (ConditionNotMet, LabBroken) as problem:
         has_restore_begun = bool(context.journal.recovery_times)  # each restore adds an entry
         _record_abort(context, problem, during_disaster=disaster_began_at > 0 and not has_restore_begun)

@@ -139,7 +139,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         nodes=after_upgrade.node_statuses() if after_upgrade else [],
         advice={cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes},
         coverage=[each for each in build_coverage_table(upgrade_checkpoints) if each.kind != "image"],
-        assumptions=[*describe_image_assumptions(notes.missing_images)],
+        assumptions=[*notes.assumptions, *describe_image_assumptions(notes.missing_images)],
         missing_images=notes.missing_images,
     )
 

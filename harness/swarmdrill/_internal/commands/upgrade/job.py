@@ -69,6 +69,7 @@ class UpgradeNotes:
     docker_failures: list[Message] = field(default_factory=list)  # Docker's own failures, and the workarounds used
     missing_images: list[MissingImage] = field(default_factory=list)
     checkpoints: list[Checkpoint] = field(default_factory=list)
+    assumptions: list[Message] = field(default_factory=list)  # besides those about `missing_images`
 
 
 @dataclass

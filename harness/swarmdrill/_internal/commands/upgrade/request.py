@@ -25,3 +25,4 @@ class UpgradeRequest:
     max_outage: float | None = None  # in seconds; None for no limit
     max_failed: int | None = None  # the number of failed requests; None for no limit
     daemon_json: str = field(default="", repr=False)  # the text of the user's daemon.json, if any
+    allow_failing: tuple[str, ...] = ()  # the services that need not run before the upgrade

@@ -4,6 +4,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
@@ -11,6 +12,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quo
 from swarmdrill._internal.commands.upgrade import comparison, load, mixed_versions
 from swarmdrill._internal.commands.upgrade.attribution import OverloadGuard, require_upgrade_at_fault
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
+from swarmdrill._internal.commands.upgrade.failing_services import find_startup_errors, require_excused
 from swarmdrill._internal.commands.upgrade.images import ImageTracker
 from swarmdrill._internal.commands.upgrade.interruptions import Interrupter
 from swarmdrill._internal.commands.upgrade.job import ComparisonResult, Ending, LabSpeed, LoadResult, UpgradeResults
@@ -137,9 +139,11 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
     """Deploy the workload, after restoring the user's own swarm if the plan has a backup of it (`swarm_copy`)."""
     context, swarm_copy = installer.context, results.plan.swarm_copy
     if swarm_copy:
-        results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer)
+        on_failures = partial(require_excused, context, results)
+        results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer, on_failures)
     mixed_versions.start_spare_engine(context.roles.client)  # it later tests joining a mixed-version swarm
     deployment = deploy_workload(context, probe_restarts_last=True)  # the monitor restarts the probe service
+    require_excused(context, results, find_startup_errors(deployment))
     if context.drill.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
     if not swarm_copy:

@@ -17,6 +17,7 @@ from swarmdrill._internal.lab.machines.plan import Plan
 from swarmdrill._internal.lab.servers.registry import Registry
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.workload.image_names import LOCAL_REGISTRY
 from swarmdrill._internal.lab.workload.objects import list_object_names
 from swarmdrill._internal.lab.workload.services import read_running_containers, wait_for_no_orphans
 from swarmdrill._internal.lab.workload.stack import Stack
@@ -26,7 +27,7 @@ from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 
 DISASTER_SECONDS = 60
-NO_SUCH_IMAGE = "swarmdrill/no-such-image:1"
+NO_SUCH_IMAGE = f"{LOCAL_REGISTRY}/no-such-image:1"
 NEW_ADDRESS_OFFSET = 100  # a renamed replacement, managerN, gets this plus N as the last byte of its address
 
 

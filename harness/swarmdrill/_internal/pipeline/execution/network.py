@@ -14,6 +14,7 @@ from swarmdrill._internal.lab.machines.isolation import Destination, IsolatingPr
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.machines.provider import Provider
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.workload.image_names import LOCAL_REGISTRY
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LabSection
 from swarmdrill._internal.pipeline.stacks.images import registry_of
@@ -77,7 +78,7 @@ def describe_blocked_connections(lab: Lab, stacks: Mapping[str, ComposeFile]) ->
     sources: dict[str, set[str]] = {}  # the names of the nodes that tried to reach each target
     node_names = {node.address: node.name for node in plan.nodes}
     images = (str(service.get("image")) for stack in stacks.values() for service in stack.services.values())
-    registries = {registry_of(image).partition(":")[0] for image in images}
+    registries = {registry_of(image).partition(":")[0] for image in images} | {LOCAL_REGISTRY}
     for attempt in provider.blocked(plan):
         is_routine_name = _ROUTINE_LOOKUP.fullmatch(attempt.target) or attempt.target in registries
         if not (attempt.protocol == "dns" and is_routine_name):

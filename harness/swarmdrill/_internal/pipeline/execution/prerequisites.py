@@ -18,6 +18,7 @@ from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.pipeline.execution.supplied_images import tag_aliases
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
 from swarmdrill._internal.pipeline.request.image_archives import find_missing_layers
@@ -170,6 +171,7 @@ def load_images_and_volumes(
             if is_pinned_by_digest:  # `docker load` drops digests, so a tag has to stand for the digest
                 loaded_image_id = reply.stdout.split()[-1]
                 node.engine.docker("tag", loaded_image_id, pinned_tag(image), why=why).or_raise()
+        tag_aliases(stacks, node)
         for name in interpolated_externals(drill.drill, stacks).volumes:
             _run_docker(node, "volume", "create", "--", name)
 

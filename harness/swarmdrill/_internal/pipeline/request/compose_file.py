@@ -37,6 +37,7 @@ class Adaptation:
     substitutions: tuple[Message, ...] = ()  # the changes, described for the user
     stand_ins: frozenset[str] = frozenset()  # the services whose image a stub server replaces
     host_images: frozenset[str] = frozenset()  # the images that the nodes get from the host's Docker
+    supplied: frozenset[str] = frozenset()  # the services whose image comes from the user instead of a registry
 
 
 class ComposeFile:

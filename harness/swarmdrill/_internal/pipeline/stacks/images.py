@@ -15,6 +15,7 @@ from typing import Any
 from swarmdrill._internal.base.programs import ClientFailed
 from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
+from swarmdrill._internal.lab.workload.image_names import LOCAL_REGISTRY
 from swarmdrill._internal.pipeline.request.drill_file import Login
 from swarmdrill._internal.pipeline.stacks.placement import MAX_MANAGERS, MAX_WORKERS, lab_nodes
 
@@ -113,7 +114,7 @@ def is_lab_registry(registry: str) -> bool:
 
 def pinned_tag(image: str) -> str:
     """Return the tag under which nodes get an image that is named by digest: `docker load` drops digests."""
-    return f"swarmdrill/pinned:{image.rpartition(':')[2]}"
+    return f"{LOCAL_REGISTRY}/pinned:{image.rpartition(':')[2]}"
 
 
 def job_images(host: Host) -> set[str]:

@@ -13,6 +13,7 @@ import yaml
 
 from swarmdrill._internal.base.durations import parse_seconds
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.lab.workload.image_names import LOCAL_REGISTRY
 from swarmdrill._internal.pipeline.request.compose_file import Adaptation
 from swarmdrill._internal.pipeline.stacks import placement
 from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source, canonical_image, pinned_tag
@@ -20,7 +21,7 @@ from swarmdrill._internal.pipeline.stacks.needs import is_bound_volume
 from swarmdrill._internal.pipeline.stacks.resolved import Model, ResolvedStack, section
 
 # A second tag of the built-in nginx, which survives the loading of another `nginx:latest`.
-STAND_IN_IMAGE = "swarmdrill/stand-in:latest"
+STAND_IN_IMAGE = f"{LOCAL_REGISTRY}/stand-in:latest"
 SSH_PORT = 22
 _LOCAL_LOG_DRIVERS = ("json-file", "local", "none")
 # A stand-in drops these settings: only the real program needs them, and a lab node may be unable to grant them.
@@ -51,7 +52,7 @@ def adapt(name: str, stack: ResolvedStack, lab: LabTraits) -> Adaptation:
     """Apply all rewrites to a copy of the stack, and return it with a description of the changes."""
     model: Model = deepcopy(stack.file.data)
     services_by_change: dict[Message, list[str]] = {}
-    stand_ins, host_images = set[str](), set[str]()
+    stand_ins, host_images, supplied = set[str](), set[str](), set[str]()
     for key, service in model["services"].items():
         image = str(service.get("image", ""))
         source = lab.image_sources.source_of(image)
@@ -68,6 +69,8 @@ def adapt(name: str, stack: ResolvedStack, lab: LabTraits) -> Adaptation:
         elif source is Source.HOST or (source is Source.REGISTRY and (lab.is_isolated or "@" not in image)):
             host_images.add(canonical_image(image))
             changes += _use_host_image(service, source)
+        if source in (Source.ARCHIVE, Source.HOST):
+            supplied.add(key)
         if lab.image_sources.use_stand_ins:
             changes += _use_local_logging(service)
         changes += _free_ssh_port(service)
@@ -79,7 +82,7 @@ def adapt(name: str, stack: ResolvedStack, lab: LabTraits) -> Adaptation:
     lines = [message("{names:,}: {change}", names=names, change=change) for change, names in services_by_change.items()]
     if lab.image_sources.use_stand_ins:
         lines += _use_local_drivers(model)
-    return Adaptation(model, tuple(lines), frozenset(stand_ins), frozenset(host_images))
+    return Adaptation(model, tuple(lines), frozenset(stand_ins), frozenset(host_images), frozenset(supplied))
 
 
 def render(model: Mapping[str, object], root: str = "") -> str:

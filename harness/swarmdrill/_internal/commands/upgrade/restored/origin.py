@@ -12,7 +12,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, done_if
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy
-from swarmdrill._internal.commands.upgrade.restored.services import restart_services, start_services
+from swarmdrill._internal.commands.upgrade.restored.services import OnFailures, restart_services, start_services
 from swarmdrill._internal.commands.verify.plan import MANAGEMENT_PORT
 from swarmdrill._internal.commands.verify.restore import restoring_managers
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, Observation
@@ -35,7 +35,9 @@ _TRAFFIC_NOT_COVERED = message(
 )
 
 
-def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> list[Message]:
+def restore_swarm_copy(
+    swarm_copy: SwarmCopy, installer: DockerInstaller, on_failures: OnFailures = lambda _: None
+) -> list[Message]:
     """Replace the lab's empty swarm with the user's. Return notes on what the rehearsal does not cover.
 
     Raises ConditionNotMet if the backup does not start, and LabBroken if the lab fails.
@@ -68,7 +70,7 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
         _remove_absent_nodes(cluster.of_machines(managers), swarm_copy)
         _join_stand_ins(cluster, [each for each in cluster.machines if each not in managers], swarm_copy)
     with trace.phase("adapt the services to the lab"):
-        notes = start_services(cluster, swarm_copy)
+        notes = start_services(cluster, swarm_copy, on_failures)
     context.assign_roles(MachineRoles.from_cluster(cluster, context.roles.client))
     return [*notes, *swarm_copy.coverage_notes(), _DATA_NOT_COVERED, _SCRIPTS_NOT_COVERED, _TRAFFIC_NOT_COVERED]
 

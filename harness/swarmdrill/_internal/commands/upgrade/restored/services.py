@@ -3,7 +3,7 @@
 import shlex
 import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -28,9 +28,11 @@ from swarmdrill._internal.pipeline.recovery import wait_for_services
 
 _TRACE_REASON = message("adapt the services to the lab")
 _LAB_DRIVERS = ("overlay", "bridge", "host")  # the network drivers that work in a lab
+# Gets the task error of each service that fails with its own image, as opposed to a stand-in.
+OnFailures = Callable[[Mapping[str, str]], None]
 
 
-def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
+def start_services(cluster: Cluster, swarm_copy: SwarmCopy, on_failures: OnFailures = lambda _: None) -> list[Message]:
     """Start as many services as possible, and return notes on what is not covered. Raises LabBroken if none starts."""
     services = _list_services(cluster)
     active_ids = swarm_copy.active_service_ids()
@@ -50,6 +52,8 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
         # Rule out an overloaded or broken lab before these services are given up.
         has_timed_out = TIMEOUT_WITHOUT_ERROR in startup_errors.values()
         require_healthy_lab(cluster, reasons=[timeout_finding(TIMEOUT_WITHOUT_ERROR)] if has_timed_out else ())
+    with_own_image = {name for name, each in services.items() if specs.image_name(each) in resources.images}
+    on_failures({name: error for name, error in startup_errors.items() if name in with_own_image})
     for name in startup_errors:  # keep the services that failed to start, but without tasks
         _update_service(cluster, services[name], specs.spec_without_tasks)
     problems = startup_errors | skip_reasons

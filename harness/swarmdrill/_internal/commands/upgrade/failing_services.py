@@ -1,0 +1,46 @@
+"""Refuse to rehearse with a service that fails before the upgrade, because a GO would say nothing about it."""
+
+from collections.abc import Collection, Mapping
+
+from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.commands.upgrade.job import UpgradeResults
+from swarmdrill._internal.judge.attribution import timeout_finding
+from swarmdrill._internal.judge.services import fails_to_start
+from swarmdrill._internal.pipeline.context import Deployment, DrillContext
+from swarmdrill._internal.pipeline.health import require_healthy_lab
+
+
+def find_startup_errors(deployment: Deployment) -> dict[str, str]:
+    """Return the task error of each service that fails in the baseline."""
+    services = deployment.services_that_never_ran
+    no_error = message("no task is stable yet")
+    return {name: each.error or no_error for name, each in services.items() if fails_to_start(each)}
+
+
+def require_excused(context: DrillContext, results: UpgradeResults, errors: Mapping[str, str]) -> None:
+    """Record an assumption for each failing service. `errors` has their task errors.
+
+    Raises UsageProblem unless `--allow-failing` names them all, or LabBroken if the lab explains their failure.
+    """
+    excused = _full_names(results.plan.request.allow_failing, context.request.stacks)
+    if refusals := [_describe_refusal(name, why) for name, why in errors.items() if name not in excused]:
+        require_healthy_lab(context.cluster, reasons=[timeout_finding(each) for each in refusals])
+        raise UsageProblem(message("{lines:lines}", lines=refusals))
+    results.notes.assumptions += [
+        message("assumes that {service} survives the upgrade; it never ran in the lab: {why}", service=name, why=why)
+        for name, why in errors.items()
+    ]
+
+
+def _full_names(services: Collection[str], stacks: Collection[str]) -> set[str]:
+    return {*services, *(f"{stack}_{service}" for stack in stacks for service in services)}
+
+
+def _describe_refusal(service: str, why: str) -> Message:
+    return message(
+        "{service} does not run even before the upgrade: {why}. Fix it, or rehearse without it: "
+        "--allow-failing={service}",
+        service=service,
+        why=why,
+    )
