@@ -75,7 +75,7 @@ def never_ran(service: Service) -> bool:
 
 def fails_to_start(service: Service) -> bool:
     """Whether a service never ran although it got tasks. A global service gets none without an eligible node."""
-    return never_ran(service) and bool(service.wanted or service.crashed or service.error)
+    return never_ran(service) and bool(service.wanted or service.crashed)
 
 
 def compare_service(

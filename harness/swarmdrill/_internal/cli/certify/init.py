@@ -28,6 +28,7 @@ from swarmdrill._internal.host import client
 from swarmdrill._internal.lab.machines import hosts
 from swarmdrill._internal.lab.machines.build import sources
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill, read_drill
+from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
 from swarmdrill._internal.pipeline.swarm_snapshot import read_swarm_snapshot
 
 DRILL_FILE, SCHEMA_FILE = "drill.yaml", "drill.schema.json"
@@ -119,6 +120,8 @@ def _create_missing_files(files: Mapping[str, str]) -> None:
 def _summarize_draft(drill: Drill, draft: Draft) -> Iterator[Message]:
     yield message("Wrote {file} for {files:,}.", file=DRILL_FILE, files=draft.stack_files)
     yield from map(quoted, draft.notes)
+    if guesses := list(describe_guessed_roles(drill, draft.stacks)):
+        yield message("Correct these guesses in lab.nodes, or confirm each with `role`: {guesses:;}", guesses=guesses)
     if missing := [file for file in draft.stack_files if not Path(file).exists()]:
         yield message("Add the missing stack files: {files:,}", files=missing)
     if unset := drill.external.variables:

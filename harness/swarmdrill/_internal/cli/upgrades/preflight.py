@@ -38,7 +38,18 @@ from swarmdrill._internal.lab.machines.build import releases
 _API_CLIENT = re.compile(r"(?:.+=)?1\.\d+")  # [NAME=]API_VERSION, such as traefik=1.24
 # A version, also as a tag or a package version: docker-v29.0.0, 5:29.0.0-1~debian.13~trixie.
 _VERSION = re.compile(r"(?:(?:docker-)?v|\d:)?([0-9]{1,4}(?:\.[0-9]{1,4}){0,2})(?:[-+~][\w.+~-]+)?")
-_REHEARSAL_OPTIONS = ("via", "http_port", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
+_REHEARSAL_OPTIONS = (
+    "via",
+    "http_port",
+    "drill",
+    "order",
+    "trials",
+    "moves",
+    "plan",
+    "max_outage",
+    "max_failed",
+    "allow_failing",
+)
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

@@ -42,6 +42,7 @@ from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultRepo
 from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.faults.restores import RestoreRunner
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
+from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
 
 _SIGNAL_BY_FAULT = {Fault.INTERRUPTED: signal.SIGTERM, Fault.KILLED: signal.SIGKILL}
 # Only a second backup prunes old ones, shows the size of an incremental one, and leaves an older one to fall back on.
@@ -82,7 +83,8 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested_faults]
     trials = (*recording.trials, *skipped)
     recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=context.drill.strict)
-    assumptions = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
+    supplies = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
+    assumptions = (*describe_guessed_roles(context.drill, request.stacks), *supplies)
     judgement = judge_faults(recording)
     _trace_results(judgement)
     report = FaultReport.from_judgement(judgement, disaster, assumptions)

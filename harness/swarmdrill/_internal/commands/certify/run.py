@@ -41,6 +41,7 @@ from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
+from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
 from swarmdrill._internal.pipeline.task_stops import checking_task_stops
 
 CANARY_WRITE_SECONDS = 30
@@ -268,7 +269,7 @@ def _build_outcome(
         recording=Recording(tuple(checkpoints), health, backup_flaws=backup_flaws).dump(),
         coverage=tuple(build_coverage_table(checkpoints)),
         only_in_state=tuple(find_objects_only_in_state(deployment.baseline.state, context.request.stacks)),
-        assumptions=tuple(journal.assumptions),
+        assumptions=(*describe_guessed_roles(context.drill, context.request.stacks), *journal.assumptions),
         unproven=tuple(each.subject for each in unproven),
         step_errors=collect_step_errors(context.step_runner.runs, findings),
         never_ran=tuple(deployment.services_that_never_ran),

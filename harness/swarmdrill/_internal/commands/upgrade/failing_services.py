@@ -5,15 +5,21 @@ from collections.abc import Collection, Mapping
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
+from swarmdrill._internal.commands.upgrade.restored.specs import image_name
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.services import fails_to_start
+from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 
 
-def find_startup_errors(deployment: Deployment) -> dict[str, str]:
+def find_startup_errors(deployment: Deployment, *, is_swarm_copy: bool) -> dict[str, str]:
     """Return the task error of each service that fails in the baseline."""
     services = deployment.services_that_never_ran
+    if is_swarm_copy and deployment.baseline.state:  # leave out its stand-ins, and the services that the lab stopped
+        objects = deployment.baseline.state.objects_with_prefix("service/")
+        stand_ins = {each.name for each in objects if image_name(each.fields) == WORKLOAD_IMAGE}
+        services = {name: each for name, each in services.items() if each.wanted and name not in stand_ins}
     no_error = message("no task is stable yet")
     return {name: each.error or no_error for name, each in services.items() if fails_to_start(each)}
 

@@ -40,6 +40,7 @@ from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_f
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.monitoring.monitor import REQUEST_TIMEOUT_SECONDS
 from swarmdrill._internal.pipeline.restore import RestorePoint
+from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
 
 # With fewer managers, losing one loses the quorum.
 MIN_MANAGERS_TO_INTERRUPT = 3
@@ -55,6 +56,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     request, notes = results.plan.request, results.notes
     results.speed = LabSpeed(cluster.lab.plan().pace, upgrade.max_leaderless_seconds(cluster))  # pace: slowdown factor
     context = _create_context(drill_request, cluster, client, results)
+    notes.assumptions += describe_guessed_roles(context.drill, drill_request.stacks)
     image_archives = results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
     images = ImageTracker(context, notes.missing_images, image_archives)
     engine_by_node = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])  # the original
@@ -143,7 +145,7 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
         results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer, on_failures)
     mixed_versions.start_spare_engine(context.roles.client)  # it later tests joining a mixed-version swarm
     deployment = deploy_workload(context, probe_restarts_last=True)  # the monitor restarts the probe service
-    require_excused(context, results, find_startup_errors(deployment))
+    require_excused(context, results, find_startup_errors(deployment, is_swarm_copy=bool(swarm_copy)))
     if context.drill.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
     if not swarm_copy:

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Mapping
 
 from swarmdrill._internal.pipeline.request.drill_file import NodeSection
-from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL_PREFIX, SETTABLE_KEYS, Constraint
+from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL_PREFIX, ROLE, SETTABLE_KEYS, Constraint
 from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
 # Attributes by node name and constraint key, such as {"worker1": {"node.labels.zone": "a"}}.
@@ -12,10 +12,25 @@ Nodes = dict[str, dict[str, str]]
 # The node label that represents an attribute which a lab node cannot really have, such as a node id.
 EMULATED_LABEL_PREFIX = "swarmdrill."
 MAX_MANAGERS, MAX_WORKERS = 7, 8
+_SPREAD_WORKERS = 3  # services with different labels share workers only once the lab has this many
 
 
 def constraints_of(service: Model) -> list[Constraint]:
     return [Constraint.parse(each) for each in section(service, "deploy", "placement").get("constraints") or ()]
+
+
+def host_selectors(service: Model) -> list[Constraint]:
+    """Return the constraints that pin a service to certain hosts, by their name, id, address or labels."""
+    required = (each for each in constraints_of(service) if each.operator == "==")
+    return [each for each in required if SETTABLE_KEYS.fullmatch(each.key) and not each.key.startswith("node.platform")]
+
+
+def names_role(service: Model) -> bool:
+    return any(each.key == ROLE for each in constraints_of(service))
+
+
+def _mounts_docker_socket(service: Model) -> bool:
+    return any(str(mount.get("source")).endswith("/docker.sock") for mount in service.get("volumes") or ())
 
 
 def lab_nodes(managers: int, workers: int, declared: Mapping[str, NodeSection]) -> Nodes:
@@ -62,13 +77,15 @@ def never_runs(service: Model, nodes: Nodes) -> bool:
 
 
 def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
-    """Label the nodes, and add as few as it takes, to place each service. Services that can never fit are skipped."""
+    """Label and add nodes to place each service. Services that can never fit are skipped.
+
+    A host of unknown role becomes a worker, because on a manager it would hide a procedure that skips workers.
+    """
     nodes = lab_nodes(managers, workers, declared={})
     # The services placed so far, each with the number of eligible nodes that it must keep, by their constraints' keys.
     placed_by_key: dict[str, list[tuple[Model, int]]] = {}
-    # Place the most constrained first: a service that names a host and its role decides which node that host is.
-    for service in sorted(services, key=lambda each: len(constraints_of(each)), reverse=True):
-        for name in _names_by_preference(nodes):  # adapt or add one node at a time, until enough are eligible
+    for service in sorted(services, key=_placement_priority, reverse=True):
+        for name in _candidates_for(service, nodes):  # adapt or add one node at a time, until enough are eligible
             eligible_count = len(eligible_nodes(service, nodes))
             if eligible_count >= required_node_count(service):
                 break
@@ -83,6 +100,23 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
         for key in {each.key for each in constraints_of(service)}:
             placed_by_key.setdefault(key, []).append((service, count_to_keep))
     return nodes
+
+
+def _placement_priority(service: Model) -> tuple[bool, bool, int]:
+    """Rank a service by what it says about its host's role. The first one that names a host decides its node."""
+    return names_role(service), _mounts_docker_socket(service), len(constraints_of(service))
+
+
+def _candidates_for(service: Model, nodes: Nodes) -> list[str]:
+    """Return the names of existing and new nodes, in the order in which to try them."""
+    names = _names_by_preference(nodes)
+    if names_role(service) or not host_selectors(service):
+        return names
+    if _mounts_docker_socket(service):  # it probably uses the swarm's API, which only a manager serves
+        return sorted(names, key=lambda name: name.startswith("worker"))
+    first_workers = sorted(lab_nodes(0, _SPREAD_WORKERS, {}), key=lambda name: len(nodes.get(name, {})))
+    others = (name for name in names if name not in first_workers)
+    return first_workers + sorted(others, key=lambda name: name.startswith("manager"))
 
 
 def _names_by_preference(nodes: Nodes) -> list[str]:

@@ -13,6 +13,8 @@ from swarmdrill._internal.commands.certify.scaffold.draft import Draft, data_sec
 from swarmdrill._internal.pipeline.request.compose_file import read_compose_yaml
 from swarmdrill._internal.pipeline.request.variables import VariableUse, choose_placeholders, find_uses, interpolate
 from swarmdrill._internal.pipeline.stacks import binds, checks, placement
+from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME
+from swarmdrill._internal.pipeline.stacks.guessed_roles import find_guessed_nodes
 from swarmdrill._internal.pipeline.stacks.needs import Need, find_needs, objects_created_by
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack, resolve, section
 from swarmdrill._internal.pipeline.stacks.substitutes import SSH_PORT
@@ -175,8 +177,10 @@ def _stacks_section(stacks: Mapping[str, ResolvedStack]) -> dict[str, Any]:
 
 def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, Any]:
     """Return `lab`: enough nodes, with the right labels, to satisfy the services' placement constraints."""
-    services = (each for stack in stacks.values() for each in stack.services.values())
+    services = [each for stack in stacks.values() for each in stack.services.values()]
     nodes = placement.design_lab(services, managers=_DEFAULT_MANAGERS, workers=0)
+    for name in find_guessed_nodes(services, nodes):
+        nodes[name] = nodes[name] or {HOSTNAME: name}  # a host that has a lab node's name needs an entry too
     # Count each role by its highest node number, which is the last character of a name such as `worker2`.
     managers = max((int(name[-1]) for name in nodes if name.startswith("manager")), default=0)
     workers = max((int(name[-1]) for name in nodes if name.startswith("worker")), default=0)

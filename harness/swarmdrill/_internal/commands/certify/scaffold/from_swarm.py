@@ -42,7 +42,7 @@ def draft_from_swarm(
         "workers": worker_count,
         "engine": engine,
         "autolock": swarm.autolock,
-        "nodes": {name: _node_identity(node) for name, node in nodes_by_lab_name.items()},
+        "nodes": {name: _node_entry(name, node) for name, node in nodes_by_lab_name.items()},
     }
     files_by_stack = {name: list(map(str, _find_stack_files(name, swarm, stack_files))) for name in swarm.stacks}
     stacks = dict(_resolve_stacks(files_by_stack, environment))
@@ -71,6 +71,12 @@ def draft_from_swarm(
 
 def _stack_entry(name: str, file: str, *overrides: str) -> dict[str, object]:
     return {"name": name, "file": file, **({"overrides": list(overrides)} if overrides else {})}
+
+
+def _node_entry(name: str, node: NodeSnapshot) -> dict[str, str]:
+    """Return an entry of `lab.nodes`. Its address, or else its role, shows that it is not a guess."""
+    identity = _node_identity(node)
+    return identity if "address" in identity else identity | {"role": name.rstrip("0123456789")}
 
 
 def _node_identity(node: NodeSnapshot) -> dict[str, str]:
