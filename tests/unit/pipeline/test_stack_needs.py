@@ -23,7 +23,7 @@ def service(*constraints, replicas=1, **placement_options):
 @pytest.mark.parametrize(
     ("services", "node_count"),
     [
-        pytest.param([service(f"node.labels.zone=={each}") for each in "abcd"], 4, id="four zones"),
+        pytest.param([service(f"node.labels.zone=={each}") for each in "abcd"], 7, id="four zones"),
         pytest.param(
             [service("node.hostname==db"), service("node.hostname == db", "node.role != manager")],
             4,
@@ -34,18 +34,18 @@ def service(*constraints, replicas=1, **placement_options):
         ),
         pytest.param(
             [service("node.labels.db!=1"), service("node.labels.db==1", replicas=3, max_replicas_per_node=1)],
-            4,
+            6,
             id="three with a label and one without",
         ),
         pytest.param(
             [service("engine.labels.Disk==ssd"), service("node.platform.arch==aarch64")],
-            3,
-            id="one node can have both attributes",
+            4,
+            id="a label needs a worker, but a platform does not",
         ),
     ],
 )
 def test_the_smallest_lab_places_every_service(services, node_count):
-    """The lab starts with three managers, and gets more nodes only if the constraints need them.
+    """The lab starts with three managers, and gets workers for pinned services and for those that need more nodes.
 
     For example, four replicas at two per worker need two workers, which makes five nodes.
     """

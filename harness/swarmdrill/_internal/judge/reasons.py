@@ -86,15 +86,6 @@ class Cause(StrEnum):
             "its stop signal within its stop_grace_period."
         ),
     )
-    IMAGE_REPLACED = (
-        "image-replaced",
-        Severity.WARNING,
-        "After the restore, a service runs another image than the one that was supplied to the lab.",
-        message(
-            "The verdict is about that other image. If a step deploys or pulls the tag, push the supplied image to "
-            "the registry first, or give it a tag of its own."
-        ),
-    )
     STEP_FAILED = (
         "step-failed",
         Severity.LOSS,

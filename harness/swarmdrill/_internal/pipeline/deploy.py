@@ -108,7 +108,7 @@ def _require_supplied_images(deployment: Deployment) -> None:
     """Raise UsageProblem if a registry that came up only with the stacks has replaced a supplied image."""
     if replaced := find_replaced_images(deployment.supplied_images, deployment.context.cluster):
         advice = message("Swarm pulled it from a registry. Give the supplied image a tag that no registry has.")
-        raise UsageProblem(message("{lines:lines}", lines=[*(each.text for each in replaced), advice]))
+        raise UsageProblem(message("{lines:lines}", lines=[*replaced, advice]))
 
 
 def _record_baseline_after_late_starts(observer: Observer) -> Observation:

@@ -470,7 +470,7 @@ def test_bound_device_is_declared_as_a_device_and_not_as_a_directory(capsys):
 @pytest.mark.parametrize("text", ["09", "1e3", "0o17", "true", "null", "1.10"])
 def test_init_quotes_text_that_looks_like_another_type(text):
     service = {"deploy": {"placement": {"constraints": [f"node.labels.{text} == {text}"]}}}
-    assert run_init(stack_files_with(service)).lab.nodes["manager1"].labels == {text: text}
+    assert run_init(stack_files_with(service)).lab.nodes["worker1"].labels == {text: text}
 
 
 def test_init_leaves_no_drill_that_it_cannot_read(monkeypatch, capsys):

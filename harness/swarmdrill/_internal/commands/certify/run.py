@@ -72,7 +72,7 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
                     _cause_disaster(context, disaster, restore_point)
                 restored = _restore(deployment, disaster, restore_point)
                 measurements = _measure_and_check_targets(deployment, restored, disaster_began_at)
-                context.journal.findings += find_replaced_images(deployment.supplied_images, context.cluster)
+                _note_replaced_images(deployment)
     except (ConditionNotMet, LabBroken) as problem:
         has_restore_begun = bool(context.journal.recovery_times)  # each restore adds an entry
         _record_abort(context, problem, during_disaster=disaster_began_at > 0 and not has_restore_begun)
@@ -125,6 +125,12 @@ def _restore(
             disaster=disaster,
             reported_keys=reported,
         )
+
+
+def _note_replaced_images(deployment: Deployment) -> None:
+    """Note the supplied images that the procedure has replaced. They come first, because summaries show one note."""
+    replaced = find_replaced_images(deployment.supplied_images, deployment.context.cluster)
+    deployment.context.step_runner.remarks[:0] = [message("after the restore: {why}", why=each) for each in replaced]
 
 
 def _measure_and_check_targets(

@@ -16,7 +16,6 @@ from typing import Any
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.image_names import LOCAL_REGISTRY, alias_of, without_alias
@@ -75,9 +74,9 @@ def describe_aliases(stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
         )
 
 
-def find_replaced_images(supplied: Mapping[str, SuppliedImage], cluster: Cluster) -> list[Reason]:
+def find_replaced_images(supplied: Mapping[str, SuppliedImage], cluster: Cluster) -> list[Message]:
     """Report each service that runs another image than its supplied one. Other checks report unreadable nodes."""
-    reasons = {}
+    lines_by_service = {}
     for node in cluster.machines if supplied else ():
         with suppress(LabBroken):
             for task in (each for each in list_task_containers(node) if each.service in supplied):
@@ -86,11 +85,10 @@ def find_replaced_images(supplied: Mapping[str, SuppliedImage], cluster: Cluster
                 image_id = reply.stdout.strip()  # empty if the task has just ended
                 digest = _read_digest(node, image_id) if image_id else ""
                 if digest and digest not in image.digests:
-                    text = message(
+                    lines_by_service[task.service] = message(
                         "{service} runs another image than the supplied {image}", service=task.service, image=image.name
                     )
-                    reasons[task.service] = Reason(Cause.IMAGE_REPLACED, text, node.name, evidence=(image_id,))
-    return list(reasons.values())
+    return list(lines_by_service.values())
 
 
 def _deployed_images(stacks: Mapping[str, ComposeFile]) -> dict[str, str]:
