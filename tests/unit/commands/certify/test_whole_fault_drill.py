@@ -368,6 +368,12 @@ def test_violation_stands_after_a_later_lab_failure(drill):
     assert drill.run("destination-down", backup=ignore_errors) == [1, "false-success"]
 
 
+def test_lab_that_did_not_stay_isolated_gives_no_verdict(drill):
+    drill.project.when("backup under the fault", lambda: setattr(drill.project.provider, "is_isolated", False))
+    assert drill.run("destination-down") == [3]
+    assert "stayed isolated" in drill.unknown_causes
+
+
 @pytest.mark.parametrize(("strict", "status"), [(False, 0), (True, 3)])
 def test_unproven_data_gives_no_verdict_only_in_strict_mode(drill, strict, status):
     assert drill.run("destination-down", query={"service": "db", "exec": "echo ok"}, strict=strict) == [status]

@@ -290,7 +290,7 @@ def test_probes_that_stop_give_no_verdict(upgrade):
 
 
 @pytest.mark.parametrize("failure", [MachineFailure.UNREACHABLE, MachineFailure.KILLED], ids=lambda each: each.name)
-@pytest.mark.parametrize("phase", ["backup", FIRST_STEP, ROLLBACK, "restore"])
+@pytest.mark.parametrize("phase", ["backup", FIRST_STEP, COMPARISON, ROLLBACK, "restore"])
 def test_lab_failure_gives_no_verdict(upgrade, phase, failure):
     upgrade.when(phase, partial(upgrade.world.inject_failure, "manager1", failure))
     assert upgrade.run() == [3]

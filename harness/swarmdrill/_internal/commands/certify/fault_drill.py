@@ -32,7 +32,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
 from swarmdrill._internal.pipeline.deploy import deploy_workload
-from swarmdrill._internal.pipeline.execution import servers
+from swarmdrill._internal.pipeline.execution import network, servers
 from swarmdrill._internal.pipeline.faults import outage_faults, storage_faults, watcher
 from swarmdrill._internal.pipeline.faults.backup_files import choose_files_to_damage
 from swarmdrill._internal.pipeline.faults.backups import BackupRunner, GoodBackup, PendingRestore, SwarmContents
@@ -73,6 +73,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
         with servers.attribute_errors_to_failed_servers(cluster):
             drill = _FaultDrill(deployment, disaster)
             drill.run()
+        network.describe_blocked_connections(cluster.lab, request.stacks)  # raises LabBroken if the firewall was off
     except _FATAL_ERRORS as problem:
         doubts.append(message("the drill could not continue: {why}", why=summarize_error(problem)))
     finally:

@@ -78,9 +78,9 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         placements = comparison.read_placements(cluster)  # the nodes on which each service's tasks run
         # Upgrade the nodes, and compare the result with the baseline.
         engine_history = _run_steps(installer, deployment, membership, results)
-        results.load = _measure_load(deployment, results.steps, began)
-        results.comparison = _compare_with_baseline(deployment, restore_point, cluster_volumes, placements, results)
-        _require_changes_caused_by_upgrade(cluster, results)
+        with _attributing_changes(cluster, results):
+            results.load = _measure_load(deployment, results.steps, began)
+            results.comparison = _compare_with_baseline(deployment, restore_point, cluster_volumes, placements, results)
         # Test the rollback from the last step. At full depth, also test the earlier steps and interruptions.
         overload_guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
         rollback_tester = RollbackTester(installer, overload_guard, request.versions[0], results.rollbacks)
@@ -313,6 +313,17 @@ def _compare_with_baseline(
         results.changes += [timeout_finding(text)]
     checkpoints = results.notes.checkpoints  # each wait for the checks appends its last observation
     return ComparisonResult(is_complete, unbalanced, checkpoint=checkpoints[-1] if checkpoints else None)
+
+
+@contextmanager
+def _attributing_changes(cluster: Cluster, results: UpgradeResults) -> Iterator[None]:
+    """Rule out the lab as the cause of `results.changes` after the block, even if a lab failure has ended it."""
+    try:
+        yield
+    except LabBroken:
+        _require_changes_caused_by_upgrade(cluster, results)
+        raise
+    _require_changes_caused_by_upgrade(cluster, results)
 
 
 def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults) -> None:
