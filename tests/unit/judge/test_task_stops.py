@@ -16,20 +16,25 @@ DATABASE = WatchedTask("app_db", "manager1", "abc123", grace_seconds=120, stores
 IGNORED, KILLED = "grace-period-ignored", "task-killed"
 
 
+def exit_at(second):
+    return (
+        f'time="1970-01-01T00:00:{second:04.1f}Z" level=info msg="ignoring event" container=abc123 '
+        'module=libcontainerd namespace=moby topic=/tasks/delete type="*events.TaskDelete"\n'
+    )
+
+
 @pytest.mark.parametrize(
     ("fields", "log", "expected"),
     [
-        pytest.param({"ended_at": 40, "exit_code": 137}, SHUTDOWN + KILL, [IGNORED, KILLED], id="killed by the stop"),
-        pytest.param({}, SHUTDOWN + KILL, [IGNORED, KILLED], id="killed and removed"),
-        pytest.param({"ended_at": 30.1, "exit_code": 0}, SHUTDOWN, [IGNORED], id="little test data"),
+        pytest.param({}, SHUTDOWN + KILL + exit_at(40.1), [IGNORED, KILLED], id="killed by the stop"),
+        pytest.param({}, SHUTDOWN + exit_at(30.1), [IGNORED], id="little test data"),
         pytest.param({"stores": ()}, SHUTDOWN + KILL, [IGNORED], id="no data"),
         pytest.param({"grace_seconds": 10}, SHUTDOWN + KILL, [KILLED], id="default grace period"),
-        pytest.param({"ended_at": 20, "exit_code": 137}, "", [KILLED], id="docker kill"),
-        pytest.param({"ended_at": 29.9, "exit_code": 143}, SHUTDOWN, [], id="ended before Docker stopped"),
-        pytest.param({}, SHUTDOWN, [], id="scaled down first"),
+        pytest.param({"exit_code": 137}, exit_at(20), [KILLED], id="docker kill"),
+        pytest.param({"exit_code": 143}, exit_at(29.9) + SHUTDOWN, [], id="ended before Docker stopped"),
+        pytest.param({}, "", [], id="still running"),
         pytest.param({"container_id": "def456"}, SHUTDOWN + KILL, [], id="another task was killed"),
-        pytest.param({"ended_at": 5, "exit_code": 137}, SHUTDOWN, [], id="killed before the steps"),
-        pytest.param({"ended_at": 50, "docker_waits_seconds": 120}, SHUTDOWN, [], id="Docker waits long enough"),
+        pytest.param({"exit_code": 137}, exit_at(5) + SHUTDOWN, [], id="killed before the steps"),
     ],
 )
 def test_warnings(fields, log, expected):
@@ -39,5 +44,4 @@ def test_warnings(fields, log, expected):
 
 
 def test_stop_during_an_earlier_backup_does_not_count():
-    task = replace(DATABASE, ended_at=70, exit_code=0)
-    assert list(check_task_stop(task, SHUTDOWN, "backup", began_at=60)) == []
+    assert list(check_task_stop(DATABASE, SHUTDOWN + exit_at(55), "backup", began_at=50)) == []

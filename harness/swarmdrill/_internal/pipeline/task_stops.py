@@ -3,16 +3,17 @@
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from datetime import datetime
 from itertools import chain
 from typing import Literal
 
+from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.task_stops import DOCKER_STOP_SECONDS, WatchedTask, check_task_stop
-from swarmdrill._internal.lab.swarm.api.lists import ListEndpoint
+from swarmdrill._internal.lab.swarm.api.lists import TASKS
+from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import Deployment
@@ -32,13 +33,16 @@ def checking_task_stops(deployment: Deployment, phase: Literal["backup", "restor
     tasks = context.cluster.on_each(lambda machine: [*_list_tasks(machine, grace_periods, stores)], machines)
     yield
     began_at = journal.backups[-1].started_at if phase == "backup" else journal.recovery_times[-1].began
+    has_leader = bool(journal.checkpoints[-1].observation.leader)
+    exit_codes = _read_exit_codes(context.cluster) if has_leader and any(tasks.values()) else {}
 
     def check(machine: Machine) -> list[Reason]:
         warnings: list[Reason] = []
         with suppress(LabBroken):
             log = machine.saved_log()
             for task in tasks[machine.name]:
-                warnings += check_task_stop(_with_exit(task, machine), log, phase, began_at)
+                ended = replace(task, exit_code=exit_codes.get(task.container_id))
+                warnings += check_task_stop(ended, log, phase, began_at)
         return warnings
 
     warnings_by_machine = context.cluster.on_each(check, [each for each in machines if tasks[each.name]])
@@ -73,19 +77,11 @@ def _list_tasks(machine: Machine, grace_periods: Mapping[str, float], stores: li
                 yield WatchedTask(container.service, machine.name, container.id, grace_seconds, writable)
 
 
-def _with_exit(task: WatchedTask, machine: Machine) -> WatchedTask:
-    """Add how the task ended, if its engine still has the stopped container."""
-    endpoint = ListEndpoint(f"container inspect {task.container_id}", f"/containers/{task.container_id}/json", {})
-    try:
-        (container,) = machine.engine.listed(endpoint, why=message("list the node's task containers")).documents()
-    except DaemonError:
-        return task
-    state = container["State"]
-    if state["Status"] != "exited":
-        return task
-    return replace(
-        task,
-        ended_at=datetime.fromisoformat(state["FinishedAt"]).timestamp(),
-        exit_code=state["ExitCode"],
-        docker_waits_seconds=container["Config"].get("StopTimeout") or DOCKER_STOP_SECONDS,
-    )
+def _read_exit_codes(cluster: Cluster) -> dict[str, int]:
+    """Return the tasks' exit codes by container id, from the first manager that answers."""
+    for manager in cluster.managers:
+        with suppress(DaemonError, LabBroken), trace.hiding_command_output():
+            tasks = manager.engine.listed(TASKS.full_documents, why=message("list the tasks")).documents()
+            statuses = (each["Status"].get("ContainerStatus") or {} for each in tasks)
+            return {each.get("ContainerID", ""): each.get("ExitCode", 0) for each in statuses}
+    return {}

@@ -12,7 +12,7 @@ from fakes.drilled.certified import write_drill
 from swarmdrill._internal.cli.certify.output import format_certificate
 from swarmdrill._internal.cli.certify.verdict_summary import summarize_certificate
 from swarmdrill._internal.commands.certify.certificate import page
-from swarmdrill._internal.commands.certify.certificate.document import Certificate, build_certificate
+from swarmdrill._internal.commands.certify.certificate.document import Certificate, add_faults, build_certificate
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import Coverage, CoverageRow, NotChecked
@@ -194,3 +194,66 @@ def test_causes_are_shown_before_their_consequences_but_stored_as_found(make_cer
     for text in (format_certificate(certificate, REPORTS), page.render(certificate), summary):
         shown_order = sorted(stored_order, key=lambda each: text.index(f"found {each}"))
         assert shown_order == stored_order[::-1]
+
+
+def headlines(certificate: Certificate) -> list[str]:
+    """Return the verdict's line in the terminal, in the job summary and on the page."""
+    return [
+        format_certificate(certificate, REPORTS).splitlines()[0],
+        summarize_certificate(certificate, removed_disasters=(), terminal_text="").verdict,
+        *re.findall('<p class="verdict .*', page.render(certificate)),
+    ]
+
+
+ALL_HOLD = dict.fromkeys(Property, CheckStatus.HOLDS)
+
+
+@pytest.mark.parametrize(
+    ("never_ran", "properties", "expected"),
+    [
+        ([], ALL_HOLD, []),
+        ([], {}, ["1 of 2 faults not checked"]),
+        ([], ALL_HOLD | {Property.LAST_BACKUP_SAFE: CheckStatus.NOT_CHECKED}, ["1 of 2 faults partly checked"]),
+        (["app_worker"], ALL_HOLD, ["never ran: app_worker"]),
+    ],
+)
+def test_every_headline_names_what_did_not_run(
+    make_certificate: MakeCertificate,
+    never_ran: list[str],
+    properties: dict[Property, CheckStatus],
+    expected: list[str],
+) -> None:
+    trials = [TrialResult(Fault.KILLED, ALL_HOLD), TrialResult(Fault.DESTINATION_FULL, properties)]
+    certificate = make_certificate(replace(COLD_BACKUP, never_ran=never_ran))
+    certificate = replace(certificate, faults=FaultReport(DrillVerdict.RESTORES, DISASTER, trials))
+    assert [re.findall(r"restores \((.*)\)", each) for each in headlines(certificate)] == [expected] * 3
+    assert ("partly checked" in page.render_badge(certificate)) is bool(expected)
+
+
+def test_certificate_of_faults_alone_does_not_contradict_itself(
+    make_certificate: MakeCertificate, tmp_path: Path
+) -> None:
+    without_disasters = replace(make_certificate(COLD_BACKUP), disasters=(), left_out=[DISASTER])
+    report = FaultReport(DrillVerdict.RESTORES, DISASTER, [TrialResult(Fault.KILLED, ALL_HOLD)])
+    html = page.render(add_faults(without_disasters, read_drill(tmp_path / "drill.yaml"), report))
+    assert "Faults not tested in this run: destination-full, destination-down" in html
+    assert "Not tested in this run: stack-removed" not in html
+    assert "coverage table" not in html
+
+
+def test_recovery_point_is_labelled_as_the_swarm_state(make_certificate: MakeCertificate) -> None:
+    assert re.search("<th>Swarm state.{1,5}s RPO</th>", page.render(make_certificate(NEVER_ARCHIVED)))
+
+
+def test_pass_quotes_one_error_and_the_page_has_all(make_certificate: MakeCertificate) -> None:
+    errors = [
+        StepErrors("backup", "dump", ["manager1"], ["Warning: slow"]),
+        StepErrors("restore", "load", ["manager1"], ["skipping a table", "ERROR: no role"]),
+    ]
+    certificate = make_certificate(replace(COLD_BACKUP, step_errors=errors))
+    line = "a restore step printed: ERROR: no role (and 2 more)"
+    assert f"  {line}" in format_certificate(certificate, REPORTS).splitlines()
+    assert line in summarize_certificate(certificate, removed_disasters=(), terminal_text="").reasons
+    html = page.render(certificate)
+    assert all(html.count(text) == 1 for each in errors for text in each.lines)
+    assert "possible cause" not in html

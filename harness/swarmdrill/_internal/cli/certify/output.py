@@ -30,7 +30,8 @@ _MARKS = {
 
 def format_certificate(certificate: Certificate, directory: Path, language: str = "en") -> str:
     """Return a short summary of a pass. Other verdicts come with each disaster's findings and their likely cause."""
-    verdict = translated(sentences.qualify_verdict(certificate.verdict.value, certificate.unproven), language)
+    qualified = sentences.qualify_verdict(certificate.verdict.value, certificate.unproven, certificate.gaps)
+    verdict = translated(qualified, language)
     if certificate.verdict is DrillVerdict.RESTORES:
         lines = [f"✓ {certificate.name}: {verdict}"]
         details = summarize_pass(certificate)

@@ -18,7 +18,8 @@ from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 def summarize_certificate(
     certificate: Certificate, removed_disasters: Sequence[DisasterName], terminal_text: str
 ) -> CommandResult:
-    verdict = sentences.qualify_verdict(sentences.VERDICT_LABELS[certificate.verdict], certificate.unproven)
+    label = sentences.VERDICT_LABELS[certificate.verdict]
+    verdict = sentences.qualify_verdict(label, certificate.unproven, certificate.gaps)
     reasons = [*_failure_lines(certificate), *_caveat_lines(certificate)]
     if removed_disasters:
         reasons.insert(0, removed_disasters_message(removed_disasters))
