@@ -32,7 +32,7 @@ T = TypeVar("T")
 # Importing these modules registers their commands.
 _COMMAND_MODULES = (api, membership, networks, nodes, objects, kill_command, services, settings, stacks)
 # Columns that the product derives from whole documents, and that no client command prints.
-_DERIVED_COLUMNS = {"Needs", "Traits", "Created"}
+_DERIVED_COLUMNS = {"Needs", "Traits", "Created", "Replicas"}
 _NO_DAEMON = "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?"
 _CONNECTION_CLOSED = 'error during connect: Get "http://engine.sock/v1.45/info": EOF'
 
@@ -89,6 +89,9 @@ class SimulatedEngine:
     ) -> Reply:
         options = [f"--label={key}={value}" for key, value in labels.items()]
         return self._ask(["config", "create", *options, name, "-"], _CONNECTION_CLOSED, CALL_SECONDS, content.decode())
+
+    def update_service(self, service: Mapping[str, Any], spec: object, *, why: Message = NO_MESSAGE) -> Reply:
+        return self._ask(["POST", "/services", service["ID"]], _CONNECTION_CLOSED, CALL_SECONDS, json.dumps(spec))
 
     def typed(
         self, line: str, *, why: Message = NO_MESSAGE, timeout: float = SHELL_CALL_SECONDS, stdin: str = ""

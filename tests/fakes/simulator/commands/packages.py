@@ -27,6 +27,7 @@ class Packages:
         add_transfer_commands(handlers)
         handlers.reply(r"mkdir -p (/var/cache/swarmdrill/\S+); ls \1", "docker.deb\n")
         handlers.reply(r"\S+ apt-get install .* (--simulate \S+|--fix-broken)|dpkg --unpack .*")
+        handlers.reply(r"docker volume ls --cluster .*")
         handlers.reply(r"dpkg-query .*", "docker.io\n")
         handlers.reply(r"open-own-socket && systemctl daemon-reload|systemctl restart containerd|! mountpoint .*")
         handlers.perform(INSTALL, self._install)

@@ -10,7 +10,7 @@ from fakes.simulator.commands.transfers import pack, unpack
 from fakes.simulator.daemon import PACE, volume_path
 from fakes.simulator.docker.client import Refused
 from fakes.simulator.files import File
-from fakes.simulator.handlers import Command
+from fakes.simulator.handlers import Command, Handlers
 from fakes.simulator.state_directory import SWARM
 from swarmdrill._internal.cli.backups import verify_in_lab
 from swarmdrill._internal.lab.machines.containers.provider import Containers
@@ -38,8 +38,7 @@ class RealBackup:
         handlers.perform(r"sleep (\d+)", lambda command: project.world.sleep(int(command.match[1]) / PACE))
         handlers.add(r"find -H (\S+) .* awk -v lifetimes='([^']*)' .*", self._classify_files)
         handlers.add(r"du --summarize --bytes --dereference-args (\S+) .*", _measure)
-        handlers.perform(r"docker image inspect \S+ -- (\S+)", _require_image)
-        handlers.perform(r"docker tag -- \S+ (\S+)", lambda command: command.daemon.images.add(command.match[1]))
+        add_image_commands(handlers)
 
     def take(self, users: str) -> None:
         """Write the archives `state`, of the running swarm, and `data`, of a volume with the file `users`."""
@@ -70,6 +69,11 @@ class RealBackup:
         limits = [float(each) for each in command.match[2].split()]
         lifetimes = zip(limits[::2], limits[1::2], strict=True)
         return "1" if any(start <= created_at <= end for start, end in lifetimes) else "2"
+
+
+def add_image_commands(handlers: Handlers) -> None:
+    handlers.perform(r"docker image inspect \S+ -- (\S+)", _require_image)
+    handlers.perform(r"docker tag -- \S+ (\S+)", lambda command: command.daemon.images.add(command.match[1]))
 
 
 def _measure(command: Command) -> str:

@@ -31,7 +31,7 @@ _VALUED = re.compile(
     r"format|filter|name|replicas|mode|network|publish|secret|config|env|(?:env|secret|config|label)-(?:add|rm)|driver|"
     r"subnet|type|advertise-addr|listen-addr|data-path-port|token|cert-expiry|max-snapshots|snapshot-interval|"
     r"update-parallelism|compose-file|task-history-limit|constraint|restart-(?:condition|delay)|resolve-image|"
-    r"oom-score-adj|label|log-driver|entrypoint|availability|update-monitor|stop-grace-period"
+    r"oom-score-adj|label|log-driver|entrypoint|data-path-addr|availability|update-monitor|stop-grace-period"
 )
 _FLAGS = re.compile(
     r"all|quiet|no-trunc|detach|no-resolve-image|force|force-new-cluster|rotate|autolock|attachable|with-registry-auth"

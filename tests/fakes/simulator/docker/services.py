@@ -1,6 +1,7 @@
 """`docker service`, and `ps`, `inspect` and `exec` for a machine's containers."""
 
 import hashlib
+import json
 import shlex
 from collections.abc import Mapping, Sequence
 from ipaddress import ip_interface, ip_network
@@ -132,6 +133,12 @@ def update(call: Call) -> str:
     return f"{call.words[0]}\n"
 
 
+@command("POST /services")
+def post_spec(call: Call) -> str:
+    replace_spec(call, find_object(call.store, "service", call.words[0]), json.loads(call.stdin))
+    return "{}"
+
+
 @command("service scale")
 def scale(call: Call) -> str:
     name, _, replicas = call.words[0].partition("=")
@@ -177,9 +184,9 @@ def list_services(call: Call) -> str:
 
 @command("service inspect")
 def inspect_services(call: Call) -> str:
-    return call.inspected(
-        [find_object(call.store, "service", word) for word in call.words or call.store.ids("service")]
-    )
+    ids = [each.removeprefix("id=") for each in call.options.get("filter", ()) if each.startswith("id=")]
+    names = call.words or ids or call.store.ids("service")
+    return call.inspected([find_object(call.store, "service", name) for name in names])
 
 
 def format_tasks(call: Call, services: Sequence[Object]) -> str:
