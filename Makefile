@@ -102,6 +102,10 @@ fresh: setup  ## run setup, quickstart and clean on a bare Debian machine
 fresh-proof: setup  ## plant faults, and see whether `make fresh` notices each
 	@$(TOX) -e fresh -- --proof
 
+.PHONY: mutation
+mutation: setup  ## plant a sample of bugs in the verdict code, and count those that the unit tests catch
+	@$(TOX) -e mutation $(PASS)
+
 .PHONY: stock-host
 stock-host: setup  ## run setup, certify and the GitHub action on Debian's own kernel, in QEMU
 	@.venv/bin/python -m stock_host $(ARGS)

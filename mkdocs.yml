@@ -119,6 +119,7 @@ nav:
       - architecture.md
       - decisions.md
       - testing.md
+      - mutation.md
       - Measurements:
           - performance.md
           - verdict-accuracy.md

@@ -1,0 +1,1 @@
+"""Measure how many planted bugs in the verdict code the unit tests catch (`make mutation`)."""
