@@ -1,4 +1,4 @@
-"""The procedure from `init` on a real lab, installed with the manual's commands and started by its timer.
+"""The procedure from `init` on a real lab, installed with the manual's commands and started by its unit.
 
 The test builds one drill from `init`'s output. Besides the real backup and restore, the drill has extra shell steps
 that check how the scripts (backup.sh and restore.sh) handle mistakes and crashes.
@@ -36,16 +36,10 @@ services:
     deploy: {restart_policy: {delay: 60s}}
 volumes: {rows: {}, queue: {}, shard: {name: "shard-{{.Task.Slot}}"}}
 """
-# Makes the installed timer fire in 10 s, waits for the backup that it starts, and fails unless that succeeded.
-WAIT_FOR_THE_TIMER = r"""
-mkdir -p /etc/systemd/system/swarm-backup.timer.d
-printf '[Timer]\nOnCalendar=%s\nAccuracySec=1s\n' "$(date -d '10 seconds' '+%F %T')" \
-    > /etc/systemd/system/swarm-backup.timer.d/soon.conf
-systemctl daemon-reload
-until [ "$(systemctl is-active swarm-backup)" = activating ]; do sleep 1; done
-while systemctl is-active swarm-backup | grep -q activating; do sleep 1; done
+START_THE_UNIT = """
+systemctl start swarm-backup; status=$?
 journalctl -u swarm-backup -n 12 --no-pager
-[ "$(systemctl show swarm-backup -p Result --value)" = success ]
+exit $status
 """
 # The start of every check below. `started` prints an id that changes whenever Docker starts on manager1.
 # `refuses TEXT COMMAND...` checks that the command fails, prints TEXT and does not restart Docker on manager1.
@@ -64,12 +58,32 @@ REFUSE_ANONYMOUS_VOLUME = """
         ssh worker1 'docker run -d --name scratch -v /cache nginx && docker exec scratch touch /cache/file'
         refuses scratch:/cache ./backup.sh
     """
+# `saver` needs 20 s to stop, twice what Docker waits, and logs each start and save. `deaf` ignores its stop signal.
+# The unit `dependant` stops with Docker.
+STOP_GRACEFULLY = r"""
+        trap 'ssh manager1 docker service rm saver deaf' EXIT
+        create() {
+            ssh manager1 docker service create -q --no-resolve-image --name $1 --stop-grace-period $2 \
+                --constraint node.hostname==worker1 --mount src=$1,dst=/d --stop-signal TERM --entrypoint sh \
+                nginx -c "${3@Q}"
+        }
+        create saver 2m 'echo start >> /d/log; trap "sleep 20; echo save >> /d/log; exit" TERM; sleep 9999 & wait'
+        create deaf 2s 'sleep 9999'
+        printf '[Unit]\nRequires=docker.service\n[Service]\nExecStart=sleep infinity\n' |
+            ssh worker1 'cat > /run/systemd/system/dependant.service; systemctl start dependant'
+        if ./backup.sh 2>&1 | tee /tmp/said; then exit 1; fi
+        grep -qF 'A task with data was killed: deaf.' /tmp/said
+        [ "$(ssh worker1 cat /var/lib/docker/volumes/saver/_data/log | xargs)" = 'start save start' ]
+        ssh manager1 docker service inspect saver | jq -e '.[0].PreviousSpec == null'
+        ssh worker1 systemctl is-active dependant
+    """
 # Kills a backup halfway, and checks the two ways in which the procedure recovers.
 #
 # The deadline:
 # 1. Copy the scripts to `hasty`, and lower that copy's downtime limit from 15 min to 40 s.
 # 2. Start its backup, and kill it once Docker has stopped.
 # 3. Wait until `docker node ls` works: when the limit expires, Docker must be started and unlocked without the backup.
+#    The nodes must also become active again.
 #
 # `backup.sh --resume`, which returns each task to the node that the killed backup recorded in the file `$plan`:
 # 4. Give the tasks 20 s to start. `shards` then prints "TASK NODE" for both replicas of `shard`.
@@ -82,6 +96,7 @@ RECOVER_FROM_KILLED_BACKUP = """
         until [ "$(ssh manager1 systemctl is-active docker)" = inactive ]; do kill -0 $backup; sleep 1; done
         kill -KILL -- -$backup
         until ssh manager1 docker node ls 2> /dev/null; do sleep 3; done
+        while ssh manager1 docker node ls | grep Pause; do sleep 3; done
         plan=/var/lib/swarm-backup/pending/tasks
         shards() {
             ssh manager1 "docker service ps app_shard -f desired-state=running --format '{{.Name}} {{.Node}}'" | sort
@@ -103,6 +118,7 @@ REFUSE_FOREIGN_BACKUP = """
 # Shell scripts by step name. Each must exit with 0. They run once, before the first backup or before the restore.
 BACKUP_CHECKS = {
     "refuse to lose an anonymous volume": REFUSE_ANONYMOUS_VOLUME,
+    "wait for a slow task, report a killed one, and restart a unit": STOP_GRACEFULLY,
     "start and unlock Docker after the deadline, and move swapped replicas": RECOVER_FROM_KILLED_BACKUP,
 }
 RESTORE_CHECKS = {
@@ -129,7 +145,7 @@ def run_once_steps(scripts):
     return steps
 
 
-def test_the_installed_timer_makes_a_backup_that_restores(product):
+def test_the_installed_unit_makes_a_backup_that_restores(product):
     # The manual's first two shell blocks install the procedure and restore a backup.
     manual = (ROOT / "docs/production-backup.md").read_text()
     install_commands, restore_commands, *_ = re.findall(r"(?s)```sh\n(.*?)```", manual)
@@ -147,7 +163,7 @@ def test_the_installed_timer_makes_a_backup_that_restores(product):
         "data": {"volumes": ["rows", "queue"], "binds": ["/srv/uploads"], "exclude": ["shard"]},
         "disasters": ["volumes-lost"],
         "prepare": [client_step("install", f"set -e\n{install_commands}")],
-        "backup": [*run_once_steps(BACKUP_CHECKS), client_step("wait for the timer", WAIT_FOR_THE_TIMER)],
+        "backup": [*run_once_steps(BACKUP_CHECKS), client_step("start the unit", START_THE_UNIT)],
         # restore.sh asks the operator to type "restore" as a confirmation.
         "restore": [*run_once_steps(RESTORE_CHECKS), client_step("restore", restore_commands, stdin="restore\n")],
     }

@@ -4,6 +4,7 @@ node.sh runs on each node. Its `pack` archives the paths on standard input, `unp
 directory, and `swap_in` exchanges them with the live files. `resolve_paths` selects the paths to back up.
 """
 
+import os
 import shlex
 import shutil
 import socket
@@ -189,6 +190,30 @@ def test_local_data_paths_are_resolved_and_skipped_paths_are_reported(tmp_path, 
     assert [Path(warning.split()[2].rstrip(":")) for warning in warnings] == skipped
 
 
+def test_user_data_below_the_data_root_is_saved(tmp_path):
+    write_files(tmp_path, {"containers/x": ""})
+    resolve = (tmp_path, "resolve_paths", tmp_path, "/system$")
+    assert b"skipped" in run_node_function(*resolve, tmp_path).stderr
+    write_files(tmp_path, {"images/x": ""})
+    process = run_node_function(*resolve, tmp_path / "images", tmp_path / "containers")
+    assert process.stdout.decode() == f"{tmp_path}/images\n"
+    assert b"EXCLUDE" in run_node_function(*resolve, tmp_path).stderr
+
+
+def test_files_that_were_only_read_give_the_same_archive_of_the_predicted_size(tmp_path):
+    write_files(tmp_path, {"live/rows": "x" * 50_000, STOPPED_MARKER: ""})
+    rows, paths = tmp_path / "live/rows", f"{tmp_path}/live\n".encode()
+    first = run_node_function(tmp_path, "pack", stdin=paths).stdout
+    os.utime(rows, ns=(0, rows.stat().st_mtime_ns))
+    assert run_node_function(tmp_path, "pack", stdin=paths).stdout == first
+    assert int(run_node_function(tmp_path, "packed_bytes", stdin=paths).stdout) == len(first)
+
+
+def test_a_stop_that_arrives_after_docker_was_started_again_does_nothing(tmp_path):
+    process = run_node_function(tmp_path, "eval", "systemctl() { echo called; exit; }; stop_docker")
+    assert (process.returncode, process.stdout) == (1, b"")
+
+
 def test_path_that_contains_the_data_root_is_refused_rather_than_skipped(tmp_path):
     """The error mentions the setting EXCLUDE, with which the user can leave the path out on purpose."""
     data_root = tmp_path / "docker"
@@ -237,24 +262,25 @@ def test_a_container_that_does_not_start_again_is_an_error(tmp_path, broken, sta
 #   pinned    the backup has tied db to its node, and marked it with the label swarm-backup.pins.
 INTERRUPTED_RUN = r"""
 source "$1/common.sh"
-WORK_DIR=$PWD spool=$PWD/spool pending=$PWD/pending half_restored=$PWD/half-restored
+WORK_DIR=$PWD scratch=$PWD/scratch spool=$PWD/spool pending=$PWD/pending half_restored=$PWD/half-restored
 destination=([m1]=m1)
 sleep() { SECONDS=$((SECONDS + 5)); }
 on() {
     case "${*:2}" in
     "api /nodes") echo '[{"Status": {"State": "ready"}}]' ;;
-    "api /services/db") echo '{"Spec": {"Labels": {"swarm-backup.pins": ""}}, "Version": {"Index": 1}}' ;;
+    "api /services/db") echo '{"Spec": {"Labels": {"swarm-backup.pins": ""},
+        "TaskTemplate": {"RestartPolicy": {"Condition": "on-failure"}}}, "Version": {"Index": 1}}' ;;
     "api /services/db/update"*) jq -c '[.TaskTemplate.ForceUpdate, .Labels]' "$input" >> updates ;;
     "api /containers/json") [[ ! -e updates ]] ||
         echo '[{"Id": "c", "Status": "Up", "Labels": {"com.docker.swarm.task.name": "db.1.x"}}]' ;;
     esac
 }
 begin
-mkdir spool/plan
+mkdir scratch spool/plan
 echo 'db.1 m1 on-failure 0' > spool/plan/tasks
 echo db > spool/plan/pinned
 touch spool/plan/managers
-commit_plan
+commit_plan spool/plan
 eval "$2"
 """
 

@@ -109,6 +109,6 @@ def is_system_path(path: str) -> bool:
 
 @cache
 def _system_paths() -> re.Pattern[str]:
-    """Return the pattern that backup.sh has in SYSTEM_PATHS, so that it is defined in one place."""
-    script = (_TEMPLATES / "backup.sh").read_text(encoding="utf-8")
+    """Return the pattern that common.sh has in SYSTEM_PATHS, so that it is defined in one place."""
+    script = (_TEMPLATES / "common.sh").read_text(encoding="utf-8")
     return re.compile("".join(re.findall(r"(?m)^SYSTEM_PATHS\+?='(.*)'$", script)))

@@ -4,6 +4,10 @@ set -euo pipefail
 umask 077
 export LC_ALL=C.UTF-8
 RUN_DIR=/run/swarm-backup
+# What Docker and the restore keep in the data root. Anything else there is the user's.
+DOCKER_FILES='^(aufs|btrfs|builder|buildkit|containerd|containers|devicemapper|engine-id|fuse-overlayfs|image|network'
+DOCKER_FILES+='|lost\+found|nuke-graph-directory\.sh|overlay2?|plugins|rootfs|runtimes|swarm|swarm-restore|tmp|trust'
+DOCKER_FILES+='|vfs|volumes|zfs)(/|$)'
 
 fail() { echo "$HOSTNAME: $*" >&2; exit 1; }
 docker() { timeout 120 docker "$@"; }
@@ -19,6 +23,13 @@ foreign_mounts() {
 
 is_remote() { foreign_mounts | grep -Fx "$(findmnt -no TARGET -T "$1")" > /dev/null; }
 
+# belongs_to_docker DATA_ROOT PATH
+belongs_to_docker() {
+    if [[ $2 == "$1" ]]; then (($(find "$1" -mindepth 1 -maxdepth 1 -printf '%f\n' | grep -cvE "$DOCKER_FILES") == 0))
+    else [[ $2 == "$1"/* && ${2#"$1"/} =~ $DOCKER_FILES ]]
+    fi
+}
+
 # resolve_paths DATA_ROOT SYSTEM_PATHS PATH...: print the real paths of those that hold local data. Name the others.
 resolve_paths() {
     local path real
@@ -31,28 +42,137 @@ resolve_paths() {
             real=$(realpath "$path/_data")
         fi
         if [[ ! -d $real && ! -f $real ]]; then echo "$HOSTNAME: skipped $path: a socket or device" >&2
-        elif [[ $real =~ $2 || $real/ == "$1"/* ]]; then echo "$HOSTNAME: skipped $path: a system path" >&2
-        elif [[ $1 == "$real"/* ]]; then fail "$path contains Docker's data root. Mount less, or add it to EXCLUDE."
+        elif [[ $real =~ $2 ]] || belongs_to_docker "$1" "$real"; then
+            echo "$HOSTNAME: skipped $path: a system path" >&2
+        elif [[ $1/ == "$real"/* ]]; then fail "$path contains Docker's data root. Mount less, or add it to EXCLUDE."
         elif is_remote "$real"; then echo "$HOSTNAME: skipped $path: remote storage" >&2
         else echo "$real"
         fi
     done
 }
 
-# stop_docker [DEADLINE]: stop Docker and its containers. A timer starts it again after DEADLINE. Reads the unlock key.
-stop_docker() {
+list_standalone() { docker ps --format '{{.Names}} {{.Label "com.docker.swarm.task.id"}}' | awk 'NF == 1'; }
+
+list_auto_removed() {
+    local name
+    for name in $(list_standalone); do
+        [[ $(docker container inspect -f '{{.HostConfig.AutoRemove}}' "$name") != true ]] || echo "$name on $HOSTNAME"
+    done
+}
+
+# Print the active units that systemd stops with Docker.
+list_dependent_units() {
+    local units=(docker.service docker.socket) index unit
+    for ((index = 0; index < ${#units[@]}; index++)); do
+        for unit in $(systemctl show --value -p RequiredBy,RequisiteOf,BoundBy,ConsistsOf -- "${units[index]}"); do
+            [[ " ${units[*]} " != *" $unit "* ]] || continue
+            units+=("$unit")
+            if systemctl is-active --quiet -- "$unit"; then echo "$unit"; fi
+        done
+    done
+}
+
+# change_availability FROM TO: change those of the nodes on standard input that have the availability FROM.
+# One curl sends all requests, so that Swarm sees the nodes return together and spreads the waiting tasks over them.
+change_availability() {
+    local wanted members id version spec requests=()
+    wanted=$(cat)
     lock
-    cat > "$RUN_DIR/unlock-key"
+    members=$(docker node ls -q |
+        xargs timeout 60 docker node inspect -f '{{.ID}} {{.Version.Index}} {{json .Spec}}') || return
+    while read -r id version spec; do
+        [[ $wanted == *"$id"* && $spec == *"\"Availability\":\"$1\"}" ]] || continue
+        requests+=(--next -fsS --max-time 30 --unix-socket /var/run/docker.sock -H 'Content-Type: application/json'
+            --data-binary "${spec%:*}:\"$2\"}" "http://localhost/nodes/$id/update?version=$version")
+    done <<< "$members"
+    ((${#requests[@]} == 0)) || curl --fail-early "${requests[@]:1}"
+}
+
+# begin_stop [DEADLINE NODE_ID...]: permit stop_tasks and stop_docker until the next start_docker. Reads the unlock key.
+# After DEADLINE, a timer starts Docker and makes those nodes active.
+begin_stop() {
+    cancel_deadline
+    lock
     touch "$RUN_DIR/stopped"
-    if systemctl is-active --quiet docker; then
-        docker ps --format '{{.Names}} {{.Label "com.docker.swarm.task.id"}}' | awk 'NF == 1' > "$RUN_DIR/standalone"
+    : > "$RUN_DIR/killed"
+    (($#)) || return 0
+    cat > "$RUN_DIR/unlock-key"
+    { declare -p RUN_DIR; declare -f; echo "set -eo pipefail; at_deadline ${*:2}"; } > "$RUN_DIR/deadline"
+    systemd-run --quiet --collect --unit=swarm-backup-deadline --on-active="$1" --timer-property=AccuracySec=1s \
+        bash "$RUN_DIR/deadline"
+}
+
+at_deadline() {
+    # The subshells release the lock.
+    (start_docker < "$RUN_DIR/unlock-key")
+    # Only managers are sent the key, which is an empty line without autolock.
+    if [[ -s $RUN_DIR/unlock-key ]]; then
+        rm "$RUN_DIR/unlock-key"
+        for _ in {1..30}; do
+            sleep 2
+            [[ $(docker node ls --format '{{.Status}}' | sort -u) != Ready ]] || break
+        done
+        until (change_availability pause active <<< "$*"); do sleep 5; done
     fi
-    systemctl stop swarm-backup-deadline.timer 2> /dev/null || true
-    if (($#)); then
-        { declare -p RUN_DIR; declare -f; echo "set -e; start_docker < $RUN_DIR/unlock-key; start_standalone"; } \
-            > "$RUN_DIR/deadline"
-        systemd-run --quiet --collect --unit=swarm-backup-deadline --on-active="$1" --timer-property=AccuracySec=1s \
-            bash "$RUN_DIR/deadline"
+    (start_units) || true
+    start_standalone
+}
+
+cancel_deadline() {
+    systemctl stop swarm-backup-deadline.{timer,service} 2> /dev/null || true
+    rm -f "$RUN_DIR"/{unlock-key,deadline}
+}
+
+# A stop that arrives after the deadline, or after its run was interrupted, must do nothing.
+lock_for_stop() {
+    lock
+    [[ -e $RUN_DIR/stopped ]] || fail "Docker was started again before it had stopped. Raise MAX_DOWNTIME."
+}
+
+# stop_container ID SECONDS: unlike `docker`, this outlasts any grace period.
+stop_container() { timeout "$(($2 + 120))" docker stop -t "$2" "$1"; }
+
+# stop_task CONTAINER SERVICE SECONDS: if it has to be killed, record SERVICE with each of its writable mounts.
+stop_task() {
+    local mounts code end=$((SECONDS + $3))
+    local format="{{range .Mounts}}{{if .RW}}$2 {{or (index . \"Name\") .Source}}{{println}}{{end}}{{end}}"
+    if ! { mounts=$(docker container inspect -f "$format" "$1") && stop_container "$1" "$3"; }; then
+        # That is no error if the task has ended by itself.
+        code=$(docker ps -qf "id=$1") && [[ ! $code ]] || return 1
+    fi
+    # Without a task history, Swarm removes the container at once, and only the time can tell.
+    code=$(docker container inspect -f '{{.State.ExitCode}}' "$1") || code=$((SECONDS < end ? 0 : 137))
+    ((code != 137)) || echo "$mounts" >> "$RUN_DIR/killed"
+}
+
+# Stop every task. Reads lines of SERVICE SECONDS. If the connection is lost, this goes on, and start_docker waits.
+stop_tasks() {
+    local service seconds tasks container job jobs=() status=0
+    local -A grace
+    while read -r service seconds; do grace[$service]=$seconds; done
+    lock_for_stop
+    systemctl is-active --quiet docker || return 0
+    tasks=$(docker ps --format '{{.ID}} {{.Label "com.docker.swarm.service.name"}}')
+    while read -r container service; do
+        [[ $service ]] || continue
+        stop_task "$container" "$service" "${grace[$service]:-10}" &> /dev/null &
+        jobs+=($!)
+    done <<< "$tasks"
+    for job in "${jobs[@]}"; do wait "$job" || status=1; done
+    ((status == 0)) || fail "A task could not be stopped. See \`docker ps\`."
+}
+
+list_killed() { cat "$RUN_DIR/killed"; }
+
+# stop_docker [regardless]: stop Docker, and record what has to start with it again. Reads the same as stop_tasks.
+# With the argument, a task that cannot be stopped is left to Docker.
+stop_docker() {
+    # A task that was assigned before the pause may have started since.
+    if (($#)); then (stop_tasks) || true; else (stop_tasks); fi
+    lock_for_stop
+    if systemctl is-active --quiet docker; then
+        list_standalone >> "$RUN_DIR/standalone"
+        list_dependent_units >> "$RUN_DIR/units"
     fi
     systemctl stop docker.socket docker
     for _ in {1..30}; do is_stopped && return; sleep 1; done
@@ -64,15 +184,29 @@ is_stopped() {
     ! pgrep -x dockerd > /dev/null && ! { shims=$(pgrep -d, containerd-shim) && pgrep -P "$shims" > /dev/null; }
 }
 
-# Start Docker, and unlock it with the key on standard input. The deadline stays armed unless both succeed.
+# Start Docker, and unlock it with the key on standard input.
 start_docker() {
     lock
     rm -f "$RUN_DIR/stopped"
     systemctl reset-failed docker.socket docker 2> /dev/null || true
     systemctl start docker.socket docker
     if [[ $(docker info --format '{{.Swarm.LocalNodeState}}') == locked ]]; then docker swarm unlock; fi
-    systemctl stop swarm-backup-deadline.timer 2> /dev/null || true
-    rm -f "$RUN_DIR"/{unlock-key,deadline}
+    # Tasks may need these units, and the units may need the swarm, so start_units waits for them later.
+    [[ ! -s $RUN_DIR/units ]] || xargs -d '\n' systemctl start --no-block -- < "$RUN_DIR/units" || true
+}
+
+# Wait until Docker listens for the other nodes' overlay networks, on port 7946 (0x1F0A).
+await_gossip() {
+    for _ in {1..60}; do grep -qsE ':1F0A 0+:0000 0A ' /proc/net/tcp{,6} && return; sleep 1; done
+    return 1
+}
+
+start_units() {
+    local unit failed=()
+    [[ -e $RUN_DIR/units ]] || return 0
+    while read -r unit; do timeout 120 systemctl start -- "$unit" || failed+=("$unit"); done < "$RUN_DIR/units"
+    rm -f "$RUN_DIR/units"
+    ((${#failed[@]} == 0)) || fail "These units did not start again: ${failed[*]}"
 }
 
 # Start the containers that ran outside any service. Those on an overlay network have to wait for the swarm.
@@ -87,8 +221,8 @@ start_standalone() {
     ((${#failed[@]} == 0)) || fail "These containers did not start again: ${failed[*]}"
 }
 
-# Write a tar archive of the paths on standard input.
-pack() {
+# archive TAR_OPTION...: run tar on the paths on standard input.
+archive() {
     local paths path mount excluded=()
     mapfile -t paths
     while read -r mount; do
@@ -98,9 +232,27 @@ pack() {
             excluded+=("--exclude=${mount#/}")
         done
     done < <(foreign_mounts)
+    # A volume with options has other storage mounted at _data while it is in use.
+    for path in "${paths[@]}"; do
+        if [[ -e $path/opts.json && $* == *--totals* ]] && mountpoint -q "$path/_data"; then
+            excluded+=("--exclude=${path#/}/_data")
+        fi
+    done
+    # Unchanged files must give the same bytes, or restic stores them again: no access times, and no process ID.
+    tar -cS --numeric-owner --acls --xattrs --pax-option='exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime' \
+        --anchored --no-wildcards "${excluded[@]}" "$@" -C / -- "${paths[@]#/}"
+}
+
+# Print the size of what `pack` would write. tar reads no contents for /dev/null. Files may vanish meanwhile.
+packed_bytes() {
+    { archive --totals -f /dev/null 2>&1 || true; } | sed -nE 's/^Total bytes written: ([0-9]+).*/\1/p' | grep . ||
+        fail "tar cannot measure the data."
+}
+
+# Write a tar archive of the paths on standard input.
+pack() {
     # Status 1 means that a file changed meanwhile, which only a program outside Docker can do. tar names the file.
-    tar -cS --numeric-owner --acls --xattrs --anchored --no-wildcards "${excluded[@]}" -C / -- "${paths[@]#/}" ||
-        (($? == 1))
+    archive -f - || (($? == 1))
     if [[ ! -e $RUN_DIR/stopped ]] || ! is_stopped; then fail "Docker started during the copy. Raise MAX_DOWNTIME."; fi
 }
 

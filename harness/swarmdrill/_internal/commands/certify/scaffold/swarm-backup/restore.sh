@@ -2,9 +2,11 @@
 # Take the whole swarm back to a backup: its state, volumes and bind mounts, on every node.
 # A replacement machine needs Docker, and the host name and address of the one that it replaces.
 #
-# Usage: restore.sh [--nodes='NODE...'] [--yes] [--replace-other-swarm] [--list | SNAPSHOT]
+# Usage: restore.sh [--nodes='NODE...'] [--yes] [OPTION...] [--list | SNAPSHOT]
 #   --nodes                use these ssh destinations instead of NODES in backup.conf
 #   --yes                  do not ask for confirmation
+#   --without=HOSTNAME     go on without a node that is gone for good, and without its data; repeatable
+#   --ignore-new-nodes     go on although the swarm has members that the backup lacks; they are not touched
 #   --replace-other-swarm  restore even onto nodes that belong to another swarm
 #   --list                 list the backups, and exit; by default, the latest is restored
 
@@ -26,13 +28,101 @@ fetch_backup() {
         fail "The backup $snapshot cannot be read. Nothing was changed. Choose an older one from \`$0 --list\`."
 }
 
+# Print the nodes that the backup lacks. Without a leader, only the managers' addresses are known.
+list_new_nodes() {
+    local host members=("${!destination[@]}")
+    if [[ $nodes ]]; then mapfile -tO "${#members[@]}" members < <(jq -r '.[].Description.Hostname' <<< "$nodes")
+    else
+        for host in "${!destination[@]}"; do on "$host" api /info 2> /dev/null || true; done |
+            jq -r --slurpfile saved <(cat "$spool"/nodes/*/info.json) \
+                '[.Swarm.RemoteManagers[]?.Addr]
+                - [$saved[].Swarm | .RemoteManagers[]?.Addr, "\(.NodeAddr):2377"] | .[]'
+    fi
+    for host in "${members[@]}"; do [[ -d $spool/nodes/$host ]] || echo "$host"; done
+}
+
+# Fill `destination` with the nodes to restore. Fail if they are not those of the backup, unless an option says why.
+select_nodes() {
+    local host new
+    find_nodes || true
+    find_manager || nodes=''
+    for host in "${gone[@]}"; do
+        [[ $host && -d $spool/nodes/$host ]] || fail "This backup has no node '$host'. Nothing was changed."
+        [[ ! ${destination[$host]:-} && ! $(jq --arg host "$host" \
+            '.[] | select(.Description.Hostname == $host and .Status.State == "ready")' <<< "$nodes") ]] ||
+            fail "$host is not gone. Restore it too, or take it out of the swarm and of NODES. Nothing was changed."
+    done
+    for host in "$spool"/nodes/*; do
+        host=${host##*/}
+        if [[ ${destination[$host]:-} ]] || matches "$host" "${gone[@]}"; then continue; fi
+        say "No node in NODES answers with the host name $host."
+        fail "If it is gone for good, add --without=$host. Nothing was changed."
+    done
+    new=$(list_new_nodes | sort -u | xargs)
+    if [[ $new && ! $ignore_new_nodes ]]; then
+        say "These nodes are not in the backup, and would go on running their tasks: $new"
+        fail "Take them out of the swarm and of NODES, or add --ignore-new-nodes. Nothing was changed."
+    fi
+    for host in "${!destination[@]}"; do [[ -d $spool/nodes/$host ]] || unset 'destination[$host]'; done
+}
+
+# Take the nodes that are gone out of the backup's plan.
+plan_without_gone_nodes() {
+    local plan=$spool/plan host task home rest
+    printf '%s\n' "${gone[@]}" > "$plan/gone"
+    (($(grep -cvFxf "$plan/gone" "$plan/managers") * 2 > $(wc -l < "$plan/managers"))) ||
+        fail "More than half of the backup's managers are needed. Set up a replacement for one. Nothing was changed."
+    for host in "${gone[@]}"; do
+        jq -r '.[] | select(.State == "running").Labels["com.docker.swarm.task.name"] // empty | sub("\\.[^.]+$"; "")' \
+            "$spool/nodes/$host/containers.json"
+    done > "$plan/displaced"
+    while read -r task home rest; do
+        if matches "$home" "${gone[@]}"; then
+            say "$task had its data on $home, and is not restored."
+            # The service keeps its constraints, so that it does not start on an empty volume.
+            awk -v service="${task%.*}" '$0 != service' "$plan/pinned" > "$scratch/pinned"
+            mv "$scratch/pinned" "$plan/pinned"
+        # The task of a global service, which has no slot number, ends with its node.
+        elif [[ $task =~ \.[0-9]+$ ]] || ! grep -qFx "$task" "$plan/displaced"; then echo "$task $home $rest"
+        fi
+    done < "$plan/tasks" > "$scratch/tasks"
+    mv "$scratch/tasks" "$plan/tasks"
+}
+
+# Stop what runs now, under a plan of its own: if the restore ends before it replaces anything, that is what comes back.
+# The swarm may be in any condition. Without a leader it cannot be paused, but then it starts no replacements either.
+stop_live_swarm() {
+    local live=$scratch/live
+    find_manager || nodes=''
+    if [[ ! -d $pending ]]; then
+        if ! { [[ $nodes ]] && make_plan "$live"; }; then
+            rm -rf "$live"
+            mkdir "$live"
+            cp "$spool"/plan/{managers,unlock-key} "$live"
+            touch "$live"/{tasks,pinned}
+        fi
+        printf '%s\n' "${gone[@]}" > "$live/gone"
+        commit_plan "$live"
+    fi
+    must_resume=yes
+    grace_periods "$spool/services.json" <(planned services.json) > "$scratch/grace"
+    each_node on begin_stop
+    say "Stopping the tasks."
+    if [[ $nodes ]]; then
+        pin_services || true
+        pause_nodes '' || true
+    fi
+    input=$scratch/grace each_node on stop_tasks || true
+    say "Stopping Docker."
+    input=$scratch/grace each_node on stop_docker regardless
+}
+
 # staging HOSTNAME: print the node's directory for the unpacked backup (new/) and for what it replaces (old/).
 staging() { echo "$(data_root "$1")/swarm-restore/$stamp"; }
 
 # check_node HOSTNAME: fail unless the node can take its part of the backup.
 check_node() {
     local dir=$spool/nodes/$1 root certificate current address
-    [[ -d $dir ]] || fail "$1 is not in this backup. Take it out of the swarm and of NODES, and join it again later."
     root=$(data_root "$1") certificate=$root/swarm/certificates/swarm-node.crt
     tar -xOf "$dir/data.tar" "${certificate#/}" | openssl x509 -noout -checkend 3600 > /dev/null ||
         fail "$1: the certificate in this backup is missing or has expired."
@@ -60,10 +150,12 @@ stage_node() {
 unstage_node() { on "$1" rm -rf --one-file-system "$(staging "$1")/new"; }
 swap_node() { input=$spool/nodes/$1/paths on "$1" swap_in "$(staging "$1")"; }
 
-snapshot=latest confirmed='' replace_other_swarm=''
+snapshot=latest confirmed='' replace_other_swarm='' ignore_new_nodes='' gone=()
 for argument; do
     case $argument in
     --nodes=*) read -ra NODES <<< "${argument#*=}" ;;
+    --without=*) gone+=("${argument#*=}") ;;
+    --ignore-new-nodes) ignore_new_nodes=yes ;;
     --yes) confirmed=yes ;;
     --replace-other-swarm) replace_other_swarm=yes ;;
     --list) exec restic snapshots --no-lock --tag=swarm-backup ;;
@@ -73,16 +165,16 @@ for argument; do
     esac
 done
 
+check_settings
 begin
 fetch_backup
-find_nodes || fail "Not every node answers over ssh. Nothing was changed."
-for dir in "$spool"/nodes/*; do
-    [[ ${destination[${dir##*/}]:-} ]] || fail "No node in NODES has the host name ${dir##*/}. Nothing was changed."
-done
+select_nodes
+if ((${#gone[@]})); then plan_without_gone_nodes; fi
 each_node check_node || fail "Nothing was changed."
 
 say "Backup $snapshot of swarm $swarm_id, taken $taken, will replace these paths:"
 for host in "${!destination[@]}"; do sed "s/^/  $host:/" "$spool/nodes/$host/paths" >&2; done
+[[ ! -s $spool/killed ]] || say "These services were killed for it, and may lack data: $(xargs < "$spool/killed")"
 if [[ ! $confirmed ]]; then
     say "Every service will stop. Type 'restore' to continue."
     read -r answer || true
@@ -93,13 +185,13 @@ mkdir "$WORK_DIR/stack-files-$stamp"
 tar -xf "$spool/stack-files.tar" -C "$WORK_DIR/stack-files-$stamp"
 
 # Docker stops everywhere before it starts anywhere: a manager that still ran would overwrite the restored state.
-commit_plan
-say "Stopping Docker."
-each_node on stop_docker
+stop_live_swarm
 touch "$half_restored"
+commit_plan "$spool/plan"
 each_node swap_node
 rm "$half_restored"
 each_node unstage_node || true
 resume || fail "The data is restored, but the swarm is not back yet. The replaced data is in $(staging "$host")/old."
 say "Restored backup $snapshot. Its stack files are in $WORK_DIR/stack-files-$stamp."
 say "What it replaced is in $(staging "$host")/old on each node. Delete that when you no longer need it."
+((${#gone[@]} == 0)) || say "Now run \`docker node demote\` and \`docker node rm\` for: ${gone[*]}"

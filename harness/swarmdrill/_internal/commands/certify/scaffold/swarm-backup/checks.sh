@@ -1,0 +1,111 @@
+# shellcheck shell=bash disable=SC2154
+# The conditions in which backup.sh refuses to stop the swarm.
+
+# refuse OVERRIDE SUBJECTS CAUSE ADVICE: fail if there are SUBJECTS, one on each line, unless OVERRIDE is allowed.
+refuse() {
+    if [[ ! $2 ]] || matches "$1" "${ALLOW[@]}"; then return 0; fi
+    say "${2//$'\n'/, }: $3"
+    say "  $4 To go on regardless, add --allow=$1."
+    return 1
+}
+
+check_swarm() {
+    local members
+    find_nodes || fail "Not every node answers over ssh."
+    retry 30 all_nodes_ready || fail "The swarm has no leader, or a node is down. See \`docker node ls\`."
+    members=$(jq -r '.[].Description.Hostname' <<< "$nodes" | sort | xargs)
+    [[ $members == "$(printf '%s\n' "${!destination[@]}" | sort | xargs)" ]] ||
+        fail "NODES must list exactly the swarm's nodes: $members"
+}
+
+# check_anonymous_volumes HOSTNAME DATA_ROOT: fail if stopping Docker would lose files in an anonymous volume.
+check_anonymous_volumes() {
+    local volumes volume name files status=0
+    volumes=$(jq -r '.[] | select(.State | IN("running", "paused"))
+        | (.Labels["com.docker.swarm.service.name"] // .Names[0][1:]) as $owner
+        | .Mounts[]? | select(.Name // "" | test(env.ANONYMOUS)) | "\(.Name) \($owner):\(.Destination)"
+    ' "$spool/nodes/$1/containers.json") || return
+    while read -r volume name; do
+        if [[ ! $volume ]] || matches "$name" "${DISPOSABLE_VOLUMES[@]}"; then continue; fi
+        files=$(on "$1" find "$2/volumes/$volume/_data" -type f -print -quit) || return
+        [[ $files ]] || continue
+        say "$1: $name is an anonymous volume, whose files are lost when Docker stops."
+        say "Mount a named volume there, or add '$name' to DISPOSABLE_VOLUMES in backup.conf."
+        status=1
+    done <<< "$volumes"
+    return "$status"
+}
+
+no_update_runs() {
+    on "$manager" api /services |
+        jq -e 'any(.UpdateStatus.State | IN("updating", "rollback_started")) | not' > /dev/null
+}
+
+check_updates() {
+    local found
+    found=$(jq -r '.[] | select(.UpdateStatus.State | IN("updating", "paused", "rollback_started", "rollback_paused"))
+        | .Spec.Name' "$spool/plan/services.json") || return
+    refuse update "$found" "an update is paused or running, so every task would come back in the new version." \
+        "Let it finish, deploy a working version, or run \`docker service rollback\`."
+}
+
+check_paused_nodes() {
+    local found
+    found=$(jq -r '.[] | select(.Spec.Availability == "pause").Description.Hostname' <<< "$nodes") || return
+    refuse paused-node "$found" "a paused node would not start its tasks again." \
+        "Run \`docker node update --availability=active\` on it."
+}
+
+check_one_shot_tasks() {
+    local found
+    found=$(on "$manager" api /tasks | jq -r --slurpfile services "$spool/plan/services.json" '.[]
+        | select(.Status.State | IN("assigned", "accepted", "preparing", "ready", "starting", "running"))
+        | select(.DesiredState | IN("shutdown", "remove") | not)
+        | .ServiceID as $id | $services[0][] | select(.ID == $id).Spec
+        | select(.Mode.ReplicatedJob or .Mode.GlobalJob or .TaskTemplate.RestartPolicy.Condition == "none").Name
+    ' | sort -u) || return
+    refuse one-shot "$found" "a running job or one-shot task would be cut short, and could run twice." \
+        "Wait until it has finished."
+}
+
+check_auto_removal() {
+    local found
+    found=$(each_node on list_auto_removed) || return
+    refuse auto-remove "$found" "a container that was run with --rm is deleted when Docker stops." \
+        "Wait until it has finished, or stop it."
+}
+
+# Swarm keeps one earlier version of a service, which a temporary constraint or a forced update replaces.
+check_rollback_versions() {
+    local updated found
+    updated=$(cat "$spool/plan/pinned"; awk '$3 != "any" { sub(/\.[^.]+$/, "", $1); print $1 }' "$spool/plan/tasks")
+    found=$(jq -r --arg updated "$updated" "def unpinned: $UNPIN;"'
+        def version: unpinned | del(.TaskTemplate.ForceUpdate, .Mode.Replicated.Replicas)
+            | (.TaskTemplate.ContainerSpec.Mounts, .TaskTemplate.Placement.Constraints) |= (. // [] | sort)
+            | [paths(scalars) as $path | [$path, getpath($path)]] | sort;
+        .[] | select(.Spec.Name | IN($updated | split("\n")[]))
+        | select(.PreviousSpec and (.PreviousSpec | version) != (.Spec | version)).Spec.Name
+    ' "$spool/plan/services.json") || return
+    refuse rollback-loss "$found" "bringing it back takes an update, which would overwrite its rollback version." \
+        "A service needs none if it restarts on \`any\` and is constrained to the nodes with its data."
+}
+
+measure_node() { input=$spool/nodes/$1/paths on "$1" packed_bytes; }
+
+check_space() {
+    local needed free
+    # A tenth is added for what the services write until they have stopped.
+    needed=$(each_node measure_node | awk '{ sum += $1 } END { printf "%d", sum * 1.1 / 2^20 + 1 }') || return
+    free=$(df -m --output=avail "$spool" | tail -n 1) || return
+    ((needed <= free)) || refuse low-space "$WORK_DIR" "the copy needs $needed MiB, but only $((free)) MiB are free." \
+        "Free some space, or change WORK_DIR or EXCLUDE."
+}
+
+# Name every obstacle to the spool's plan, not only the first.
+check_plan() {
+    local check status=0
+    for check in check_updates check_paused_nodes check_one_shot_tasks check_auto_removal check_rollback_versions; do
+        "$check" || status=1
+    done
+    return "$status"
+}
