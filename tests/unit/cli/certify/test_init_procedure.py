@@ -114,3 +114,10 @@ def test_system_paths_are_distinguished_from_similar_data_paths():
     system = ["/", "/etc", "/etc/ssh/", "/var/log/audit", "/root/.ssh", "/var/lib/docker/volumes", "/usr/lib/x"]
     data = ["/srv", "/etc/letsencrypt", "/home/app", "/var/lib/postgresql", "/library", "/usr/share/nginx/html"]
     assert [*filter(is_system_path, system + data)] == system
+
+
+@pytest.mark.parametrize("mode", [0o644, 0o755])
+def test_a_script_without_a_shebang_gets_the_interpreter_of_its_extension(mode):
+    Path("job.py").touch(mode)
+    assert main(["init", "--backup=job.py", "--restore=job.py"]) == ExitStatus.GOOD
+    assert read_drill(Path("drill.yaml")).drill.backup[0].run == "python3 ./job.py"

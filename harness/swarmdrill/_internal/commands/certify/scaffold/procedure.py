@@ -19,6 +19,7 @@ DIRECTORY = "swarm-backup"
 SETTINGS_FILE = f"{DIRECTORY}/backup.conf"
 _TEMPLATES = files(__package__) / DIRECTORY
 _SERVER, _REPOSITORY = "backup.example.com", "/srv/restic"
+_INTERPRETERS = {".py": "python3", ".pl": "perl", ".rb": "ruby", ".js": "node", ".php": "php", ".zsh": "zsh"}
 _LAB_NODES = '--nodes="$MANAGERS $WORKERS"'
 
 
@@ -90,15 +91,17 @@ def own_procedure(backup: Path, restore: Path, *, has_data: bool) -> Procedure:
 
 
 def _command_for(script: Path) -> str:
-    """Return the command that runs a script's copy in the lab. One that is not executable goes to its interpreter."""
+    """Return the command that runs a script's copy in the lab, with its interpreter if it cannot run by itself."""
     path = shlex.quote(f"./{carried_path(os.path.relpath(script))}")
-    if os.access(script, os.X_OK):
-        return path
     try:
         with script.open("rb") as file:
             shebang = re.match(r"\ufeff?#!(.+)", file.readline(256).decode(errors="replace").strip())
     except OSError as error:
         raise UsageProblem(message("{name}: {why}", name=script, why=str(error.strerror))) from None
+    if not shebang and (interpreter := _INTERPRETERS.get(script.suffix.lower())):
+        return f"{interpreter} {path}"  # even if it is executable, because the shell would take it for its own
+    if os.access(script, os.X_OK):
+        return path
     return f"{shebang[1].strip() if shebang else 'bash'} {path}"
 
 
