@@ -2,6 +2,7 @@
 
 import json
 import re
+import runpy
 import shutil
 import stat
 import tarfile
@@ -12,7 +13,6 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from builds import build, commit, metadata, prepare_metadata, run_checked, wheel_files
-from swarmdrill.compat.stubs import Stubs
 
 VERSION_LINE = re.compile(r"^Version: (\S+)$", re.MULTILINE)
 PROVIDERS = ("containers", "libvirt", "virtualbox")
@@ -28,8 +28,9 @@ def expected_files(source: Path) -> dict[str, bool]:
     source_roots = {"swarmdrill": source / "harness" / "swarmdrill", "swarmdrill/scenarios": source / "scenarios"}
     moves = json.loads((source_roots["swarmdrill"] / "compat" / "moves.json").read_bytes())
     expected = {f"swarmdrill/{released}": False for released in moves["files"]}
+    generator = runpy.run_path(str(source_roots["swarmdrill"] / "compat" / "stubs.py"))["Stubs"]
     with TemporaryDirectory() as stubs:
-        Stubs(source_roots["swarmdrill"]).write(Path(stubs))
+        generator(source_roots["swarmdrill"]).write(Path(stubs))
         expected |= {f"swarmdrill/{path.relative_to(stubs)}": False for path in Path(stubs).rglob("*.pyi")}
     for wheel_directory, root in source_roots.items():
         for path in root.rglob("*"):

@@ -116,7 +116,8 @@ def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
 
 
 def _descendants(owner: type) -> Iterator[type]:
-    for subclass in owner.__subclasses__():
+    subclasses: list[type] = owner.__subclasses__()
+    for subclass in subclasses:
         yield subclass
         yield from _descendants(subclass)
 
