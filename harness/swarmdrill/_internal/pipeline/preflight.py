@@ -20,6 +20,7 @@ from swarmdrill._internal.pipeline.carried_scripts import find_script_warnings
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.uncovered import find_uncovered
 from swarmdrill._internal.pipeline.execution import network, servers
+from swarmdrill._internal.pipeline.init_scripts import check_init_scripts
 from swarmdrill._internal.pipeline.monitoring import probe_counts
 from swarmdrill._internal.pipeline.request.doubtful_values import find_doubtful_values
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
@@ -125,6 +126,9 @@ def check_drill(
     result.warnings += _isolation_warnings(drill, provider)
     commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(spec))
     result.warnings += find_script_warnings(drill, commands)
+    init_scripts = check_init_scripts(drill)
+    result.problems += init_scripts.problems
+    result.warnings += init_scripts.warnings
     result.warnings += servers.find_old_aws_cli(spec, settings.engine)
     result.warnings += find_doubtful_values(drill)
     result.warnings += find_unknown_fields(drill)
