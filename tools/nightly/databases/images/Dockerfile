@@ -6,6 +6,7 @@ RUN pg=/usr/lib/postgresql/15 && \
     /collect /out/maria /usr/sbin/mariadbd /usr/bin/mariadb /usr/bin/mariadb-dump /usr/bin/mariadb-admin /usr/bin/mariadb-install-db \
         /usr/bin/my_print_defaults /usr/bin/resolveip /usr/share/mysql && \
     /collect /out/pg $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_dump $pg/bin/pg_isready \
+        $pg/bin/pg_dumpall $pg/bin/pg_restore $pg/bin/pg_basebackup $pg/bin/pg_ctl $pg/lib/amcheck.so $pg/lib/libpqwalreceiver.so \
         $pg/lib/plpgsql.so $pg/lib/dict_snowball.so /usr/share/postgresql/15 /usr/share/zoneinfo/UTC /usr/bin/locale
 
 FROM scratch AS redis
@@ -21,7 +22,7 @@ CMD ["notes"]
 
 FROM scratch AS maria
 COPY --from=packages /out/maria /
-COPY start-maria /bin/
+COPY setting start-maria /bin/
 RUN mkdir -p /var/lib/mysql /run/mysqld && chown mysql:mysql /var/lib/mysql /run/mysqld
 USER mysql
 VOLUME /var/lib/mysql
@@ -30,7 +31,7 @@ CMD ["start-maria"]
 # Same paths, VOLUME and stop signal as the official postgres images up to 17.
 FROM scratch AS pg
 COPY --from=packages /out/pg /
-COPY start-pg /bin/
+COPY setting start-pg /bin/
 RUN mkdir -p /var/lib/postgresql/data /run/postgresql && chown -R postgres:postgres /var/lib/postgresql /run/postgresql && \
     chmod 700 /var/lib/postgresql/data && ln -s /run /var/run
 ENV PATH=/usr/lib/postgresql/15/bin:/usr/bin:/bin PGDATA=/var/lib/postgresql/data

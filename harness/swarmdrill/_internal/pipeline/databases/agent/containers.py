@@ -1,0 +1,172 @@
+"""Find containers, read their files and start their programs, without asking dockerd.
+
+A request to a stopped dockerd would start it through docker.socket, in the middle of a cold backup. And a client from
+`docker exec` would show in `docker top`, count towards the task's memory limit, and outlive a signal.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cache, cached_property
+from pathlib import Path
+
+from . import linux
+from .errors import DatabaseError, Unavailable
+from .processes import Process, all_processes, option
+
+_DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+@cache
+def _data_root() -> Path:
+    arguments: list[str] = []
+    configured = ""
+    with suppress(OSError, ValueError):
+        arguments = Process(int(Path("/var/run/docker.pid").read_bytes())).arguments
+    with suppress(OSError, ValueError):
+        settings = Path(option(arguments, "--config-file") or "/etc/docker/daemon.json")
+        configured = json.loads(settings.read_bytes()).get("data-root", "")
+    return Path(option(arguments, "--data-root") or configured or "/var/lib/docker")
+
+
+def running_containers(prefix: str = "") -> Iterator[Container]:
+    """Yield the running and paused containers whose id starts with `prefix`."""
+    for directory in ("containers", "[0-9]*.[0-9]*/containers"):  # the second is for userns-remap
+        for path in _data_root().glob(f"{directory}/{prefix}*/config.v2.json"):
+            try:
+                container = Container(path)
+            except (OSError, ValueError):
+                continue  # it is being created or removed
+            if container.running:
+                yield container
+
+
+def find_container(identifier: str) -> Container:
+    for container in running_containers(identifier):
+        return container
+    raise Unavailable("the container is not running")
+
+
+class Container:
+    """One run of a container, as dockerd recorded it."""
+
+    def __init__(self, record: Path) -> None:
+        self._record = record
+        stored = json.loads(record.read_bytes())
+        labels = stored["Config"].get("Labels") or {}
+        self.id: str = stored["ID"]
+        self.init = Process(stored["State"]["Pid"])
+        self.command: list[str] = [stored["Path"], *(stored["Args"] or [])]
+        self.working_directory: str = stored["Config"].get("WorkingDir") or "/"
+        self.service: str = labels.get("com.docker.swarm.service.name", "")
+        self.task: str = labels.get("com.docker.swarm.task.name", "")
+        self._variables: list[str] = stored["Config"].get("Env") or []
+        # Each volume's name or bind mount's path, by its place in the container.
+        self.mounts: dict[str, str] = {
+            place: mount.get("Name") or mount["Source"] for place, mount in (stored["MountPoints"] or {}).items()
+        }
+
+    @property
+    def running(self) -> bool:
+        return self.id in self.init.read("cgroup") and bool(self.init.link("root"))
+
+    @property
+    def active(self) -> bool:
+        """Whether it runs and is not paused. dockerd records a pause before `docker pause` returns."""
+        try:
+            return self.running and not json.loads(self._record.read_bytes())["State"]["Paused"]
+        except OSError:
+            return False
+
+    @cached_property
+    def processes(self) -> list[Process]:
+        namespace = self.init.link("ns/mnt")
+        return [each for each in all_processes() if namespace and each.link("ns/mnt") == namespace]
+
+    @cached_property
+    def environment(self) -> dict[str, str]:
+        """Its configured variables, and those that its entry point has added."""
+        entries = [*self.init.read("environ").split("\0"), *self._variables]
+        return dict(entry.split("=", 1) for entry in entries if "=" in entry)
+
+    def setting(self, *names: str) -> str:
+        """Return the first of these variables that is set, directly or through NAME_FILE."""
+        for name in names:
+            path = self.environment.get(f"{name}_FILE")
+            if value := (path and self.read_text(path).rstrip("\n")) or self.environment.get(name):
+                return value
+        return ""
+
+    @contextmanager
+    def entered(self) -> Iterator[None]:
+        """Resolve all paths and symbolic links inside the container for a while."""
+        with linux.descriptor("/") as node_root:
+            os.chroot(f"/proc/{self.init.pid}/root")
+            try:
+                os.chdir("/")
+                yield
+            finally:
+                os.fchdir(node_root)
+                os.chroot(".")
+
+    def exists(self, path: str) -> bool:
+        with self.entered():
+            return Path(path).exists()
+
+    def read_text(self, path: str) -> str:
+        """Return a file's text, or an empty string if there is none."""
+        with suppress(OSError), self.entered():
+            if Path(path).is_file():
+                return os.fsdecode(Path(path).read_bytes())
+        return ""
+
+    def find_program(self, names: tuple[str, ...], beside: Process) -> str:
+        search = f"{Path(beside.link('exe')).parent}:{self.environment.get('PATH', _DEFAULT_PATH)}"
+        with self.entered():
+            for name in names:
+                if found := shutil.which(name, path=search):
+                    return found
+        raise DatabaseError(f"the container has no {' or '.join(names)}")
+
+    def start(self, command: list[str], variables: dict[str, str], user: tuple[int, int]) -> subprocess.Popen[bytes]:
+        """Start a program in the container's namespaces, without its variables. It ends with the container."""
+        environment = {
+            "PATH": self.environment.get("PATH", _DEFAULT_PATH),
+            "LD_LIBRARY_PATH": self.environment.get("LD_LIBRARY_PATH", ""),
+            "HOME": "/dev/null",
+            **variables,
+        }
+        with ExitStack() as stack:
+            own_pids = stack.enter_context(linux.descriptor("/proc/self/ns/pid"))
+            root, pids, *others = (
+                stack.enter_context(linux.descriptor(f"/proc/{self.init.pid}/{name}"))
+                for name in ("root", "ns/pid", "ns/net", "ns/ipc", "ns/uts", "ns/mnt")
+            )
+
+            def enter() -> None:
+                for namespace in others:
+                    linux.join_namespace(namespace)
+                os.fchdir(root)
+                os.chroot(".")
+                linux.drop_privileges(*user)
+
+            linux.join_namespace(pids)  # this applies only to children
+            stack.callback(linux.join_namespace, own_pids)
+            try:
+                return subprocess.Popen(
+                    command,
+                    env=environment,
+                    bufsize=0,
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.PIPE,
+                    start_new_session=True,
+                    preexec_fn=enter,  # noqa: PLW1509 (the agent has no threads)
+                )
+            except subprocess.SubprocessError:
+                raise DatabaseError("the client could not enter the container") from None

@@ -1,0 +1,100 @@
+"""Wrap the system calls that Python 3.9 lacks: namespaces, capabilities and fanotify."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import struct
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import NamedTuple
+
+ACCESS, MODIFY, OPEN = 0x1, 0x2, 0x20
+# The process waits until the event is released.
+BEFORE_OPEN, BEFORE_ACCESS = 0x10000, 0x20000
+ON_CHILDREN, ON_DIRECTORY = 0x08000000, 0x40000000
+
+_FAN_CLOEXEC, _FAN_NONBLOCK, _FAN_CLASS_CONTENT, _FAN_UNLIMITED_QUEUE, _FAN_REPORT_TID = 0x1, 0x2, 0x4, 0x10, 0x100
+_FAN_MARK_ADD, _FAN_MARK_REMOVE, _FAN_ALLOW = 1, 2, 1
+_PR_CAPBSET_DROP, _PR_SET_NO_NEW_PRIVS = 24, 38
+_AT_FDCWD = -100
+_EVENT = struct.Struct("=8xQii")
+_libc = ctypes.CDLL(None, use_errno=True)
+
+
+def _checked(result: int) -> int:
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
+
+
+@contextmanager
+def descriptor(path: str) -> Iterator[int]:
+    """Open a file, directory or namespace for reading."""
+    number = os.open(path, os.O_RDONLY)
+    try:
+        yield number
+    finally:
+        os.close(number)
+
+
+def join_namespace(namespace: int) -> None:
+    _checked(_libc.setns(namespace, 0))
+
+
+def drop_privileges(uid: int, gid: int) -> None:
+    """Become this user, so that the next program has no capabilities and can gain none, even as root."""
+    _checked(_libc.prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
+    os.setgroups([])
+    os.setgid(gid)
+    capability = 0
+    while _libc.prctl(_PR_CAPBSET_DROP, capability, 0, 0, 0) == 0:
+        capability += 1
+    os.setuid(uid)
+    header = struct.pack("=Ii", 0x20080522, 0)  # version 3, this process
+    _checked(_libc.capset(header, bytes(24)))
+
+
+class FileEvent(NamedTuple):
+    mask: int
+    file: int  # a descriptor
+    thread: int
+
+
+class FileEvents:
+    """A fanotify group. It sees every process of the node, in any container. Closing it releases all events."""
+
+    def __init__(self) -> None:
+        flags = _FAN_CLOEXEC | _FAN_NONBLOCK | _FAN_CLASS_CONTENT | _FAN_UNLIMITED_QUEUE | _FAN_REPORT_TID
+        self._group = _checked(_libc.fanotify_init(flags, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK))
+
+    def fileno(self) -> int:
+        return self._group
+
+    def subscribe(self, path: str, mask: int) -> None:
+        self._mark(_FAN_MARK_ADD, path, mask)
+
+    def unsubscribe(self, path: str, mask: int) -> None:
+        self._mark(_FAN_MARK_REMOVE, path, mask)
+
+    def _mark(self, action: int, path: str, mask: int) -> None:
+        _checked(_libc.fanotify_mark(self._group, action, ctypes.c_uint64(mask), _AT_FDCWD, os.fsencode(path)))
+
+    def take(self) -> list[FileEvent]:
+        """Return some of the waiting events. Each must be released."""
+        try:
+            data = os.read(self._group, 128 * _EVENT.size)
+        except BlockingIOError:
+            return []
+        return [FileEvent(*fields) for fields in _EVENT.iter_unpack(data)]
+
+    def release(self, event: FileEvent) -> None:
+        try:
+            if event.mask & (BEFORE_OPEN | BEFORE_ACCESS):
+                os.write(self._group, struct.pack("=iI", event.file, _FAN_ALLOW))
+        except FileNotFoundError:
+            pass  # the process was killed while it waited
+        os.close(event.file)
+
+    def close(self) -> None:
+        os.close(self._group)

@@ -1,0 +1,315 @@
+"""Read and write MySQL and MariaDB through their command-line client."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from contextlib import suppress
+from functools import cached_property, partial
+from pathlib import Path
+
+from . import mysql_catalog as catalog
+from .adapter import DataFiles
+from .client import END, LOGIN_SECONDS, PROBE_SECONDS, Client
+from .contents import Collector, as_ranges, records_from_hex, without_formatting
+from .errors import Corrupt, DatabaseError, Denied, Forbidden, Missing, Unavailable, WrongRoute
+from .mysql_catalog import quoted
+from .processes import Endpoint
+from .protocol import WRITER_NAME, WRITER_TABLES
+from .server import Login, Server
+
+_READER_SETTINGS = """
+SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', lock_wait_timeout = 20, autocommit = 1,
+    sql_select_limit = 18446744073709551615, sql_big_selects = 1 /*M! , max_statement_time = 0 */;
+"""
+_LOCKED, _NO_SUCH_GRANT = "1205", "1141"
+_ERRORS: tuple[tuple[str, type[DatabaseError], str], ...] = (
+    ("126 127 130 144 145 1017 1033 1034 1194 1195 1712 1812 1877 1932", Corrupt, "the table is damaged"),
+    ("1045 1524 1698 1820 1862 3118 3159 4151", Denied, "the login was refused"),
+    ("1130", WrongRoute, "no account may log in from this address"),
+    ("1049", Missing, "the database does not exist"),
+    (f"1109 1146 {_NO_SUCH_GRANT}", Missing, "the table or account does not exist"),
+    ("1044 1142 1143 1227", Forbidden, "permission denied"),
+    ("1040 1047 1053 1927 2002 2003 2006 2013 4031", Unavailable, "the client has no connection to the server"),
+    ("1036 1290 1792 1836 1881", DatabaseError, "the database is read-only"),
+    (_LOCKED, DatabaseError, "another session holds a lock"),
+)
+_DAMAGE = re.compile(r"corrupt|marked as crashed|(n't|not) exist in engine|tablespace is missing", re.IGNORECASE)
+_ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
+
+
+def explain(output: str) -> DatabaseError:
+    """Classify the client's error output by its number. The message is left out, because it can contain rows."""
+    found = re.search(r"^ERROR (\d+)(.*)", output, re.MULTILINE)
+    if not found:
+        return Unavailable("the client ended without an answer")
+    code = found[1]
+    if code == "2002" and "1130 - " in found[2]:  # MariaDB wraps errors that precede the TLS handshake
+        code = "1130"
+    if code == "1030" and re.search("Got error (126|127|134|175|176|180|194) ", found[2]):
+        return Corrupt("the table is damaged (error 1030)", code)
+    for codes, kind, meaning in _ERRORS:
+        if code in codes.split():
+            return kind(f"{meaning} (error {code})", code)
+    return DatabaseError(f"a statement failed with error {code}", code)
+
+
+def _select(client: Client, query: str) -> list[list[str]]:
+    unescape = partial(re.sub, r"\\(.)", lambda found: _ESCAPES.get(found[1], found[1]))
+    return [[unescape(value) for value in line.split("\t")] for line in client.ask(query)]
+
+
+class MySQL(Server):
+    programs = ("mysqld", "mariadbd")
+    backup_tools = ("mariabackup", "mariadb-backup", "xtrabackup", "innobackupex", "mysqlbackup")
+    default_port = 3306
+
+    def _setting(self, name: str) -> str:
+        return self.container.setting(f"MARIADB_{name}", f"MYSQL_{name}")
+
+    def admin_logins(self) -> list[Login]:
+        user = self._setting("ROOT_USER") or "root"
+        stored = re.findall(r"""(?m)^password *= *(["']?)(.*)\1$""", self.container.read_text("/root/.my.cnf"))
+        passwords = [self._setting("ROOT_PASSWORD"), *(password for _, password in stored), ""]
+        return [Login(user, password) for password in passwords]
+
+    def application_login(self) -> Login | None:
+        user = self._setting("USER")
+        return Login(user, self._setting("PASSWORD")) if user and user != "root" else None
+
+    def find_database(self) -> str:
+        return self._setting("DATABASE") or max(self._databases(), key=lambda name: len(self._tables(name)), default="")
+
+    def connect(self, login: Login, endpoint: Endpoint, database: str) -> Client:
+        command = [self.container.find_program(("mariadb", "mysql"), self.process), "--no-defaults"]
+        command += ["--batch", "--skip-column-names", "--unbuffered", "--quick", "--skip-reconnect", "--binary-mode"]
+        command += ["--loose-get-server-public-key", "--loose-skip-ssl-verify-server-cert"]
+        command += ["--default-character-set=utf8mb4", f"--user={login.user}"]
+        if endpoint.port:
+            command += ["--protocol=tcp", f"--host={endpoint.host}", f"--port={endpoint.port}"]
+        else:
+            command += ["--protocol=socket", f"--socket={endpoint.host}"]
+        if database:
+            command.append(f"--database={database}")
+        # The unix_socket plugin admits the system user of the same name.
+        user = (0, self.user[1]) if login == Login("root") and not endpoint.port else self.user
+        start = partial(self.container.start, command, {"MYSQL_PWD": login.password}, user)
+        client = Client(start, explain, "" if database else _READER_SETTINGS, f"SELECT '{END}';")
+        self.clients.append(client)
+        try:
+            client.ask("", LOGIN_SECONDS)
+        except Denied as refusal:
+            # The error is the same for a wrong password and for an account that exists only for localhost.
+            local_only = database and not endpoint.local and self._is_local_only(login.user)
+            raise (WrongRoute if local_only else type(refusal))(f"user {login.user}: {refusal}") from None
+        return client
+
+    def _is_local_only(self, user: str) -> bool:
+        with suppress(Denied, Forbidden):
+            return not any(name == user and "%" in host for name, host in self._accounts())
+        return False
+
+    def _accounts(self) -> list[list[str]]:
+        return _select(self.admin, "SELECT user, host FROM mysql.user;")
+
+    @cached_property
+    def _variables(self) -> dict[str, str]:
+        return {name: value for name, value in _select(self.admin, "SHOW GLOBAL VARIABLES;")}  # noqa: C416
+
+    @property
+    def _is_mariadb(self) -> bool:
+        return "aria_block_size" in self._variables
+
+    def _databases(self) -> list[str]:
+        names = [name for (name,) in _select(self.admin, "SHOW DATABASES;") if name not in catalog.SYSTEM_DATABASES]
+        return [name for name in names if not name.startswith("#mysql50#") and not self._is_plain_directory(name)]
+
+    def _is_plain_directory(self, name: str) -> bool:
+        """MariaDB lists any directory as a database, such as one for dumps."""
+        path = Path(self.directory, name)
+        with self.container.entered():
+            plain = path.is_dir() and not any(each.suffix in (".opt", ".frm") for each in path.iterdir())
+        return plain and self._is_mariadb
+
+    def _in(self, database: str, query: str) -> list[list[str]]:
+        return _select(self.admin, f"USE {quoted(database)};\n{query}")
+
+    def _tables(self, database: str) -> list[list[str]]:
+        return sorted(row for row in self._in(database, catalog.TABLES) if row[1] != "VIEW")
+
+    def read(self, collector: Collector) -> None:
+        reading, request = collector.reading, collector.request
+        reading.directory = self.directory
+        reading.files = [f"{self.directory}/{name}" for name in catalog.FILES.split()]
+        reading.transactions = True
+        reading.replica = self._variables["read_only"] != "OFF" or self._follows_another()
+        if self._variables.get("innodb_flush_log_at_trx_commit") in ("0", "2"):
+            reading.lag = float(self._variables["innodb_flush_log_at_timeout"]) + 1
+        if self.database:
+            with collector.examining(f"table {self.database}.{WRITER_NAME}"):
+                reading.writes = self._read_writes()
+        for database in self._databases():
+            if not collector.ignores(f"database {database}"):
+                with collector.examining(f"database {database}"):
+                    if request.contents:
+                        self._read_contents(collector, database)
+                    if request.integrity:
+                        self._check_integrity(collector, database)
+        if request.contents:
+            self._read_accounts(collector)
+            self._read_rewrites(collector)
+
+    def _follows_another(self) -> bool:
+        old_words = self._is_mariadb or self._variables["version"].startswith(("5.", "8.0."))
+        with suppress(Forbidden):
+            return bool(self.admin.ask("SHOW SLAVE STATUS;" if old_words else "SHOW REPLICA STATUS;"))
+        return False
+
+    def _read_writes(self) -> list[list[list[int]]]:
+        tables = [name for (name,) in self._in(self.database, "SHOW TABLES;") if name in WRITER_TABLES]
+        if not tables:
+            return []
+        rows = _select(self.admin, " UNION ALL ".join(f"SELECT '{name}', n FROM {name}" for name in tables) + ";")
+        return [as_ranges(int(number) for table, number in rows if table == name) for name in sorted(tables)]
+
+    def _read_contents(self, collector: Collector, database: str) -> None:
+        collector.add_object(f"database {database}", "")
+        self._read_definitions(collector, database)
+        tables = self._tables(database)
+        columns = defaultdict(list)
+        for table, *fields in self._in(database, catalog.COLUMNS):
+            columns[table].append(catalog.Column(*fields))
+        for table, kind, engine in tables:
+            name = f"{'sequence' if kind == 'SEQUENCE' else 'table'} {database}.{table}"
+            collector.add_object(name, [engine, *(without_formatting(each.definition) for each in columns[table])])
+            if (
+                kind != "SEQUENCE"
+                and engine.upper() not in catalog.ENGINES_WITHOUT_ROWS
+                and not collector.ignores(name)
+            ):
+                with collector.examining(name):
+                    self._read_rows(collector, name, f"{quoted(database)}.{quoted(table)}", columns[table])
+
+    def _read_definitions(self, collector: Collector, database: str) -> None:
+        rows = self._in(database, catalog.OBJECTS)
+        with suppress(Missing):  # MySQL has check constraints since 8.0.16
+            rows += self._in(database, catalog.MARIADB_CHECKS if self._is_mariadb else catalog.MYSQL_CHECKS)
+        definitions = defaultdict(list)
+        for kind, table, name, *parts in rows:
+            path = ".".join(filter(None, (database, table, name)))
+            definition = without_formatting(catalog.without_comments(",".join(parts)))
+            definitions[f"{kind} {path}", table and f"table {database}.{table}"].append(definition)
+        for (name, parent), parts in definitions.items():
+            collector.add_object(name, sorted(parts), parent)
+
+    def _read_rows(self, collector: Collector, name: str, source: str, columns: list[catalog.Column]) -> None:
+        function = "MD5({})" if self._is_mariadb else "SHA2({}, 256)"  # MySQL 9.6 has no MD5
+        stored = [each for each in columns if not re.search("(VIRTUAL|STORED) GENERATED", each.extra)]
+        key = [each for each in columns if each.key == "PRI"] or stored
+        hashes = ", ".join(catalog.row_hash(each, function) for each in (key, stored))
+        records = records_from_hex(self.admin.stream(f"SELECT CONCAT({hashes}) FROM {source};"))
+        collector.add_table(name, records, lambda: self.admin.ask_number(f"SELECT COUNT(*) FROM {source};"))
+        # The server itself keeps AUTO_INCREMENT above the rows, but not MariaDB's sequences.
+        for column in columns:
+            if found := re.fullmatch(r"nextval\((`[^`]+`\.`[^`]+`)\)", column.default):
+                behind = f"next_not_cached_value <= (SELECT MAX({quoted(column.name)}) FROM {source})"
+                if self.admin.ask(f"SELECT 1 FROM {found[1]} WHERE increment >= 0 AND NOT cycle_option AND {behind};"):
+                    collector.reading.counters_behind.append(f"sequence {found[1].replace('`', '')}")
+
+    def _read_accounts(self, collector: Collector) -> None:
+        try:
+            accounts = self._accounts()
+        except Forbidden:
+            collector.reading.skipped["accounts"] = (
+                f"user {self.choices['admin']} cannot see accounts, grants or the databases of other users"
+            )
+            return
+        for user, host in accounts:
+            if catalog.SYSTEM_ACCOUNT.fullmatch(f"{user}@{host}"):
+                continue
+            parts = [user, host] if host else [user]  # MariaDB's roles have no host
+            account = "@".join(parts)
+            # An account that was restored without FLUSH PRIVILEGES is in the table, but missing here.
+            with collector.examining(f"account {account}"):
+                lines = _select(self.admin, f"SHOW GRANTS FOR {'@'.join(map(quoted, parts))};")
+                collector.add_object(f"account {account}", "")
+                grants = defaultdict(set)
+                for subject, privileges in filter(None, (catalog.parse_grant(line) for (line,) in lines)):
+                    grants[subject].update(privileges)
+                for subject, granted in grants.items():
+                    if user != "root":  # it is granted each role that it creates, and each new version's privileges
+                        parents = (f"account {account}", subject, subject.partition(".")[0])
+                        collector.add_object(f"grant {subject} to {account}", sorted(granted), *parents)
+
+    def _read_rewrites(self, collector: Collector) -> None:
+        none_at_all = all(count == "0" for _, count in _select(self.admin, catalog.SERVER_REWRITES))
+        counts = {}
+        if self._variables.get("performance_schema") == "ON":
+            with suppress(Forbidden, Missing):
+                counts = {name: int(count) for name, count in _select(self.admin, catalog.TABLE_REWRITES)}
+        for table in collector.reading.tables:
+            table.rewrites = 0 if none_at_all else counts.get(table.name)
+
+    def _check_integrity(self, collector: Collector, database: str) -> None:
+        for table, _, _ in self._tables(database):
+            name = f"table {database}.{table}"
+            if table not in WRITER_TABLES and collector.ignores(name):
+                continue
+            with collector.examining(name, skip_as="integrity"):
+                results = _select(self.admin, f"CHECK TABLE {quoted(database)}.{quoted(table)};")
+                errors = " ".join(text for _, _, kind, text in results if kind.lower() == "error")
+                errors = errors.replace(f"'{database}.{table}'", "")
+                if _DAMAGE.search(errors) and not re.search("Lock wait|interrupted|Unknown storage engine", errors):
+                    collector.add_corrupt(name)
+                elif errors and "doesn't exist" not in errors:
+                    raise DatabaseError("CHECK TABLE could not finish")
+
+    def try_write(self, client: Client) -> None:
+        if not self.database:
+            raise Missing("the server has no database to write to")
+        tables = [name for name, kind, _ in _select(client, catalog.TABLES) if kind == "BASE TABLE"]
+        if WRITER_TABLES[0] in tables:
+            client.ask(f"BEGIN; INSERT INTO {WRITER_TABLES[0]} VALUES (-1); ROLLBACK;", PROBE_SECONDS)
+            return
+        for table in map(quoted, tables):
+            with suppress(Forbidden):
+                column = quoted(_select(client, f"SHOW COLUMNS FROM {table};")[0][0])
+                client.ask(f"INSERT IGNORE INTO {table} ({column}) SELECT NULL FROM DUAL WHERE 0;", PROBE_SECONDS)
+                return
+        client.ask(f"CREATE TABLE {WRITER_NAME} (n INT PRIMARY KEY); DROP TABLE {WRITER_NAME};", PROBE_SECONDS)
+
+    def create_tables(self, client: Client) -> None:
+        if not self.database:
+            raise Missing("the server has no database to write to")
+        for name in WRITER_TABLES:
+            statement = f"CREATE TABLE IF NOT EXISTS {name} (n BIGINT PRIMARY KEY) ENGINE = InnoDB;"
+            try:
+                client.ask(statement)
+            except Forbidden:
+                self._in(self.database, statement)
+
+    def write(self, number: int) -> bool:
+        # In a deadlock with LOCK TABLES or FLUSH TABLES, the server rolls back the side that only changes rows.
+        inserts = "".join(f"INSERT INTO {name} VALUES ({number});" for name in WRITER_TABLES)
+        self.application_client.ask(f"BEGIN; {inserts} COMMIT;")
+        return True
+
+    def data_files(self) -> DataFiles:
+        tables = r"ibdata\d+|.*\.(ibd|MYD|MAD)"
+        return DataFiles(self.directories_under(self.directory), tables, rf"{tables}|ib_logfile\d+|#ib_redo\d+")
+
+    def in_backup_mode(self) -> bool:
+        """FLUSH TABLES WITH READ LOCK and BACKUP STAGE block a write lock before its table is looked up."""
+        with self.container.entered():
+            if any(Path(self.directory).glob("*/*.cfg")):  # these exist during FLUSH TABLES ... FOR EXPORT
+                return True
+        table = f"{quoted(self.database or 'mysql')}.{WRITER_NAME}"
+        try:
+            self.admin.ask(f"SET lock_wait_timeout = 0; LOCK TABLES {table} WRITE;")
+        except Missing:
+            pass
+        except DatabaseError as error:
+            if error.code != _LOCKED:
+                raise
+            return True
+        return False

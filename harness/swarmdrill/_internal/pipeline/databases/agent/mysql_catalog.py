@@ -1,0 +1,103 @@
+"""Hold the queries of the catalogs of MySQL and MariaDB, and build the expression that hashes a row."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+SYSTEM_DATABASES = ("information_schema", "mysql", "performance_schema", "sys")
+# Accounts that an image or the server creates at each initialisation, some with the container's host name.
+SYSTEM_ACCOUNT = re.compile(r"(|mariadb\.sys|mysql\.\w+|healthcheck|PUBLIC)@.*|root@(?!localhost$)[a-zA-Z0-9.:-]+")
+# The rows of these engines are temporary, or are stored elsewhere.
+ENGINES_WITHOUT_ROWS = ("MEMORY", "BLACKHOLE", "FEDERATED", "MRG_MYISAM", "CONNECT", "SPIDER")
+# Those of the data directory, and of the databases' directories in it.
+FILES = """
+ibdata* ib_* ibtmp* undo* aria_log* mysql.ibd #ib* #innodb* *bin.[0-9]* binlog.* *.index *.info *.pid *.pem *.err
+*.sock *.sock.lock auto.cnf *_upgrade_info mysql_upgrade_history ddl_recovery* tc.log .my-healthcheck.cnf galera.cache
+gr*.dat gv*.dat xtrabackup_* mariadb_backup_* backup-my.cnf mysql performance_schema sys
+*/db.opt */*.ibd */*.frm */*.M[YA][DI] */*.MRG */*.TR[GN] */*.par */*.sdi */*.CS[MV] */*.ARZ
+"""
+
+# The remaining queries apply to the current database.
+TABLES = "SELECT table_name, table_type, engine FROM information_schema.tables WHERE table_schema = DATABASE();"
+COLUMNS = """
+SELECT table_name, column_name, data_type, column_key, extra, column_default,
+    CONCAT_WS(',', column_name, column_type, is_nullable, collation_name, extra, column_default)
+  FROM information_schema.columns WHERE table_schema = DATABASE() ORDER BY ordinal_position;
+"""
+# Columns: kind, table, name, and then a part of the definition. An object can have several rows.
+OBJECTS = """
+SELECT 'index', table_name, index_name, seq_in_index, column_name, non_unique, sub_part, index_type
+  FROM information_schema.statistics WHERE table_schema = DATABASE();
+SELECT 'constraint', table_name, constraint_name, ordinal_position, column_name, referenced_column_name
+  FROM information_schema.key_column_usage WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL;
+SELECT 'constraint', table_name, constraint_name, referenced_table_name,
+    REPLACE(CONCAT(update_rule, ',', delete_rule), 'NO ACTION', 'RESTRICT')
+  FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE();
+SELECT 'trigger', event_object_table, trigger_name, action_timing, event_manipulation, action_statement
+  FROM information_schema.triggers WHERE event_object_schema = DATABASE();
+SELECT 'view', '', table_name, view_definition FROM information_schema.views WHERE table_schema = DATABASE();
+SELECT 'routine', '', routine_name, routine_type, data_type, security_type, routine_definition
+  FROM information_schema.routines WHERE routine_schema = DATABASE();
+SELECT 'event', '', event_name, interval_value, interval_field, status, event_definition
+  FROM information_schema.events WHERE event_schema = DATABASE();
+"""
+MARIADB_CHECKS = """
+SELECT 'constraint', table_name, constraint_name, check_clause
+  FROM information_schema.check_constraints WHERE constraint_schema = DATABASE();
+"""
+MYSQL_CHECKS = """
+SELECT 'constraint', table_name, constraint_name, check_clause
+  FROM information_schema.check_constraints
+    JOIN information_schema.table_constraints USING (constraint_schema, constraint_name)
+  WHERE constraint_schema = DATABASE() AND constraint_type = 'CHECK';
+"""
+
+SERVER_REWRITES = "SHOW GLOBAL STATUS WHERE variable_name IN ('Handler_update', 'Handler_delete', 'Com_truncate');"
+TABLE_REWRITES = """
+SELECT CONCAT('table ', object_schema, '.', object_name), count_update + count_delete
+  FROM performance_schema.table_io_waits_summary_by_table WHERE count_star > 0;
+"""
+
+
+class Column(NamedTuple):
+    name: str
+    data_type: str
+    key: str
+    extra: str
+    default: str
+    definition: str
+
+
+def without_comments(body: str) -> str:
+    """Remove the comments, as the client does when it loads a dump."""
+    strings = r"'(?:[^'\\]|\\.)*'" + r'|"(?:[^"\\]|\\.)*"|`[^`]*`'
+    return re.sub(rf"(?s)({strings})|(?:#|--(?=\s))[^\n]*|/\*.*?\*/", lambda found: found[1] or "", body)
+
+
+def quoted(name: str) -> str:
+    return "`" + name.replace("`", "``") + "`"
+
+
+def row_hash(columns: list[Column], function: str) -> str:
+    """Return SQL for 16 hexadecimal digits. `function` is like `MD5({})`."""
+    values = []
+    for name, data_type, *_ in columns:
+        if data_type in ("tinyint", "smallint", "mediumint", "int", "bigint"):
+            values.append(f"IFNULL({quoted(name)}, _binary'')")
+        elif re.match("medium|long|json", data_type):  # together, these could exceed max_allowed_packet
+            values.append(f"IFNULL({function.format(quoted(name))}, _binary'')")
+        else:
+            values.append(f"QUOTE(CAST({quoted(name)} AS BINARY))")
+    joined = f"CONCAT_WS(_binary',', {', '.join(values) or 0})"
+    return f"LEFT({function.format(joined)}, 16)"
+
+
+def parse_grant(line: str) -> tuple[str, list[str]] | None:
+    """Return the subject and the privileges of a line of SHOW GRANTS, without its password hash."""
+    found = re.match(r"GRANT (.+?)(?: ON (.+?))? TO ", line.replace("`", "").replace("\\_", "_"))
+    if not found or found[1] in ("USAGE", "PROXY"):
+        return None
+    if not found[2]:
+        return f"of {found[1]}", []
+    return f"on {found[2]}", re.findall(r"\w+", found[1]) + re.findall("WITH GRANT OPTION", line)

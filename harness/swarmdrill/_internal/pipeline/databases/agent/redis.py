@@ -1,0 +1,283 @@
+"""Read and write Redis and Valkey through their command-line client.
+
+With --csv, it prints each reply on one line, and quotes strings in the way that it reads them.
+"""
+
+from __future__ import annotations
+
+import codecs
+import re
+import sqlite3
+import time
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from functools import cached_property, partial
+from pathlib import Path
+
+from .adapter import DataFiles
+from .client import LOGIN_SECONDS, PROBE_SECONDS, SILENCE_SECONDS, Client
+from .contents import Collector, as_ranges, hash_of
+from .errors import DatabaseError, Denied, Forbidden, Missing, Unavailable, WrongRoute
+from .processes import Endpoint, Process
+from .protocol import ROW, WRITER_NAME, WRITER_TABLES
+from .redis_settings import find_settings
+from .server import Login, Server
+
+_VALUE = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[^,]+')
+_READ_COMMANDS = {
+    "string": "GET {}",
+    "list": "LRANGE {} 0 -1",
+    "set": "SMEMBERS {}",
+    "hash": "HGETALL {}",
+    "zset": "ZRANGE {} 0 -1 WITHSCORES",
+    "stream": "XRANGE {} - +",
+    "ReJSON-RL": "JSON.GET {}",
+}
+_ERRORS: tuple[tuple[str, type[DatabaseError], str], ...] = (
+    ("NOAUTH|WRONGPASS|ERR invalid password|ERR (Client sent )?AUTH", Denied, "the login was refused"),
+    ("DENIED", WrongRoute, "the server is in protected mode"),
+    ("LOADING|BUSY|MASTERDOWN|CLUSTERDOWN", Unavailable, "the server is not ready"),
+    ("NOPERM|ERR [Uu]nknown", Forbidden, "the command is forbidden or disabled"),
+    ("READONLY", DatabaseError, "the server is read-only"),
+    ("MISCONF", DatabaseError, "the server refuses writes because it cannot save"),
+    ("OOM", DatabaseError, "the server has reached maxmemory"),
+    ("MOVED|CROSSSLOT", DatabaseError, "the keys belong to other shards of the cluster"),
+)
+_FSYNC_SECONDS = {"always": 0.0, "everysec": 2.0, "no": 30.0}
+_DEFAULTS = {"save": "3600 1", "appendfsync": "everysec", "dbfilename": "dump.rdb", "appenddirname": "appendonlydir"}
+
+
+def _quoted(text: str) -> str:
+    return '"' + "".join(f"\\x{byte:02x}" for byte in text.encode(errors="surrogateescape")) + '"'
+
+
+def _bytes(value: str) -> bytes:
+    return codecs.escape_decode(value.removeprefix('"').removesuffix('"').encode())[0]
+
+
+def _text(value: str) -> str:
+    return _bytes(value).decode(errors="replace")
+
+
+def parse_reply(line: str) -> list[str]:
+    """Return a reply's values, still quoted. Of an error, only the first word is kept: the rest can name a key."""
+    values: list[str] = _VALUE.findall(line)
+    if "ERROR" not in values:
+        return values
+    text = _text(values[values.index("ERROR") + 1])
+    code = text.partition(" ")[0]
+    if code == "WRONGTYPE":
+        return []  # the key has just been replaced
+    for pattern, kind, meaning in _ERRORS:
+        if re.match(pattern, text):
+            raise kind(f"{meaning} ({code})", code)
+    raise DatabaseError(f"a command failed with {code}", code)
+
+
+def logical_value(kind: str, values: list[str]) -> object:
+    """Return a value without what depends on its encoding."""
+    if kind == "set":
+        return sorted(values)
+    if kind == "hash":
+        return sorted(zip(values[::2], values[1::2]))
+    if kind == "zset":
+        return values[::2], [float(_text(score)) + 0 for score in values[1::2]]
+    if kind == "string" and values[0].startswith(('"HYLL\\x00', '"HYLL\\x01')):
+        return _bytes(values[0])[16:]  # PFCOUNT caches its result in the header
+    return values
+
+
+def _run(client: Client, *commands: str, timeout: float = SILENCE_SECONDS) -> list[list[str]]:
+    lines: list[str] = []
+    blocks = client.exchange("".join(f"{command}\n" for command in commands), timeout)
+    while len(lines) < len(commands):
+        lines += next(blocks).decode().splitlines()
+    return [parse_reply(line) for line in lines]
+
+
+class Redis(Server):
+    programs = ("redis-server", "valkey-server")
+    default_port = 6379
+
+    @classmethod
+    def is_server(cls, process: Process) -> bool:
+        return super().is_server(process) and not re.search(r"\[sentinel\]|--sentinel", process.read("cmdline"))
+
+    @cached_property
+    def _settings(self) -> list[list[str]]:
+        def read(path: str) -> str:
+            return self.container.read_text(str(Path(self.container.working_directory, path)))
+
+        return find_settings(self.container.command, self.container.environment, read)
+
+    def _started_with(self, name: str) -> str | None:
+        return next((" ".join(values) for each, *values in reversed(self._settings) if each == name), None)
+
+    def _config(self, name: str) -> str:
+        with suppress(Forbidden):
+            if reply := _run(self.admin, f"CONFIG GET {name}")[0]:
+                return _text(reply[1])
+        value = self._started_with(name)
+        return _DEFAULTS.get(name, "") if value is None else value
+
+    def _info(self, section: str) -> dict[str, str]:
+        # INFO alone is printed as plain lines, but not as part of a transaction's reply.
+        (text,) = _run(self.admin, "MULTI", f"INFO {section}", "EXEC")[-1]
+        return dict(line.split(":", 1) for line in _text(text).splitlines() if ":" in line)
+
+    def admin_logins(self) -> list[Login]:
+        passwords = [words[1] for words in reversed(self._settings) if words[0] == "requirepass"]
+        passwords += map(self.container.setting, ("REDIS_PASSWORD", "VALKEY_PASSWORD", "REDISCLI_AUTH"))
+        logins = [Login("default", password) for password in passwords if password]
+        users = [words[1:] for words in self._settings if words[0] == "user"]
+        for user, *rules in sorted(users, key=lambda words: not {"~*", "+@all"} <= set(words)):
+            logins += [Login(user, rule[1:]) for rule in rules if rule.startswith(">")]
+        return [Login("default"), *logins]
+
+    def application_login(self) -> Login | None:
+        return None
+
+    def find_database(self) -> str:
+        return next(iter(self._info("keyspace")), "db0")
+
+    @property
+    def _select(self) -> str:
+        return f"SELECT {_quoted(self.database.removeprefix('db'))}"
+
+    def connect(self, login: Login, endpoint: Endpoint, database: str) -> Client:
+        command = [self.container.find_program(("redis-cli", "valkey-cli"), self.process), "--csv"]
+        command += ["-h", endpoint.host, "-p", str(endpoint.port)] if endpoint.port else ["-s", endpoint.host]
+        if endpoint.port and self._started_with("tls-port") == str(endpoint.port):
+            command += ["--tls", "--insecure"]
+            for kind in ("cert", "key"):
+                command += [f"--{kind}", self._started_with(f"tls-{kind}-file") or ""]
+        lost = Unavailable("the client has no connection to the server")
+        client = Client(partial(self.container.start, command, {}, self.user), lambda _: lost)
+        self.clients.append(client)
+        user = "" if login.user == "default" else _quoted(login.user)
+        try:
+            _run(
+                client,
+                f"AUTH {user} {_quoted(login.password)}" if user or login.password else "PING",
+                timeout=LOGIN_SECONDS,
+            )
+            if not database:
+                _run(client, "DBSIZE")
+            elif database not in ("0", "db0"):
+                _run(client, self._select)
+        except DatabaseError as error:
+            client.close()
+            if isinstance(error, Unavailable) and not endpoint.local and self._config("protected-mode") == "yes":
+                raise WrongRoute("the server is in protected mode") from None  # it hangs up at once
+            if isinstance(error, Forbidden):
+                raise Denied(f"user {login.user}: {error}") from None
+            raise
+        return client
+
+    def read(self, collector: Collector) -> None:
+        reading = collector.reading
+        reading.directory = self.directory
+        names = [self._config("dbfilename"), self._config("appenddirname"), "*.aof", "temp-*.rdb", "nodes.conf"]
+        reading.files = [f"{reading.directory}/{name}" for name in names]
+        reading.transactions = True
+        info = self._info("default")
+        reading.replica = info["role"] != "master"
+        if info["aof_enabled"] == "1":
+            reading.lag = _FSYNC_SECONDS.get(self._config("appendfsync"), 0.0)
+        else:
+            reading.lag = max(map(float, self._config("save").split()[::2]), default=0.0)
+        if info.get("cluster_enabled") != "1":
+            reading.writes = self._read_writes()
+        if collector.request.integrity and self._config("rdbchecksum") == "no":
+            reading.skipped["integrity"] = "rdbchecksum is off, so the server does not check what it loads"
+        if collector.request.contents:
+            self._read_contents(collector)
+
+    def _read_writes(self) -> list[list[list[int]]]:
+        first, last = WRITER_TABLES
+        commands = ("MULTI", f"LLEN {first}", f"LRANGE {first} 0 -1", f"LRANGE {last} 0 -1", "EXEC")
+        length, *values = map(_text, _run(self.admin, self._select, *commands)[-1])
+        lists = (values[: int(length)], values[int(length) :])
+        return [as_ranges(int(value) for value in each if value.isdigit()) for each in lists if each]
+
+    def _read_contents(self, collector: Collector) -> None:
+        for database in sorted({f"db{self.database.removeprefix('db')}", *self._info("keyspace")}):
+            name = f"database {database}"
+            if not collector.ignores(name):
+                with collector.examining(name):
+                    _run(self.admin, f"SELECT {database.removeprefix('db')}")
+                    records = map(self._records, self._keys(collector))
+                    collector.add_table(name, records, lambda: sum(map(len, self._keys(collector))))
+        if not self._has_been_written():
+            for table in collector.reading.tables:
+                table.rewrites = 0
+        with collector.examining("accounts"):
+            for line in _run(self.admin, "ACL LIST")[0]:
+                _, user, *rules = _text(line).split()
+                rules = [rule for rule in rules if not rule.startswith("#") and "sanitize-payload" not in rule]
+                collector.add_object(f"account {user}", sorted(rules))
+        with suppress(Forbidden):  # functions exist since version 7
+            values = list(map(_text, _run(self.admin, "FUNCTION LIST WITHCODE")[0]))
+            for label, code in zip(values, values[1:]):
+                if label == "library_code" and (found := re.search(r"name=(\S+)", code)):
+                    collector.add_object(f"routine {found[1]}", code)
+
+    def _has_been_written(self) -> bool:
+        """Return whether any command has written since the start, apart from the one that the writer uses."""
+        statistics = self._info("commandstats")
+        used = {name.removeprefix("cmdstat_") for name, line in statistics.items() if not line.startswith("calls=0,")}
+        with suppress(Forbidden):
+            writing = set(map(_text, _run(self.admin, "ACL CAT write")[0]))
+            return bool(used & writing - {"rpushx"}) or self._info("stats")["evicted_keys"] != "0"
+        return True
+
+    def _keys(self, collector: Collector) -> Iterator[list[str]]:
+        """Yield batches of keys. SCAN can repeat keys, so a temporary file remembers them."""
+        with closing(sqlite3.connect("")) as seen:
+            seen.execute("CREATE TABLE keys (key PRIMARY KEY) WITHOUT ROWID")
+            cursor = "0"
+            while cursor != '"0"':
+                cursor, *keys = _run(self.admin, f"SCAN {cursor} COUNT 200")[0]
+                keys = [key for key in keys if not collector.ignores(f"key {_text(key)}")]
+                yield [key for key in keys if seen.execute("INSERT OR IGNORE INTO keys VALUES (?)", (key,)).rowcount]
+
+    def _records(self, keys: list[str]) -> bytes:
+        kinds = [_text(kind) for (kind,) in _run(self.admin, *(f"TYPE {key}" for key in keys))]
+        contents = _run(
+            self.admin, *(_READ_COMMANDS.get(kind, "TYPE {}").format(key) for key, kind in zip(keys, kinds))
+        )
+        now = time.time()
+        lifetimes = [int(milliseconds) for (milliseconds,) in _run(self.admin, *(f"PTTL {key}" for key in keys))]
+        records = []
+        for key, kind, values, lifetime in zip(keys, kinds, contents, lifetimes):
+            if lifetime == -2 or (kind == "string" and not values):
+                continue  # it has gone
+            if kind == "stream":
+                groups = _run(self.admin, f"XINFO GROUPS {key}")[0]
+                values.extend(name for label, name in zip(groups, groups[1:]) if label == '"name"')
+            expires = int(now + lifetime / 1000) if lifetime >= 0 else 0
+            row = ascii((key, kind, logical_value(kind, values), bool(expires)))
+            records.append(ROW.pack(hash_of(key.encode()), hash_of(row.encode()), expires))
+        return b"".join(records)
+
+    def try_write(self, client: Client) -> None:
+        # The server applies all its reasons to refuse a write, and then finds no such list.
+        _run(client, f"RPUSHX {WRITER_NAME} 0", timeout=PROBE_SECONDS)
+
+    def create_tables(self, client: Client) -> None:
+        _run(client, "MULTI", *(f"RPUSH {name} start" for name in WRITER_TABLES), "EXEC")
+
+    def write(self, number: int) -> bool:
+        pushes = (f"RPUSHX {name} {number}" for name in WRITER_TABLES)
+        if "0" in _run(self.application_client, "MULTI", *pushes, "EXEC")[-1]:
+            raise Missing("the writer's lists do not exist")
+        return True
+
+    def data_files(self) -> DataFiles:
+        # A snapshot or a single append-only file is always safe to copy. One in several parts is not, during a rewrite.
+        return DataFiles(self.directories_under(self.directory), r".*\.incr\.aof", r".*\.aof")
+
+    def in_backup_mode(self) -> bool:
+        """Recognise the manual's method for append-only files: automatic rewrites are off, and none is running."""
+        rewriting = self._info("persistence")["aof_rewrite_in_progress"] == "1"
+        return self._config("auto-aof-rewrite-percentage") == "0" and not rewriting

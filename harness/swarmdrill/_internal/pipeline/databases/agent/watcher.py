@@ -1,0 +1,163 @@
+"""Carry out the `watch` command: notice programs that copy a database's files while they can be written.
+
+The kernel holds each program at its first use of a file until it has been examined, so none is too quick to be seen.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import select
+import signal
+import stat
+import time
+from collections.abc import Callable
+from contextlib import closing, suppress
+from pathlib import Path
+
+from . import linux
+from .containers import Container, find_container, running_containers
+from .engines import open_adapter, servers_in
+from .errors import DatabaseError, Unavailable
+from .processes import Process
+from .protocol import CopyReport, Target
+
+# These read files without keeping them. digest-files is swarmdrill's own.
+_NO_COPY = re.compile(r"(md5|sha\d+|b2|ck)sum|cmp|diff|file|grep|wc|head|digest-files")
+_ANSWER_LASTS_SECONDS = 0.5
+_QUESTION_SECONDS = 15
+
+
+def watch(target: Target, ready: Callable[[], None]) -> CopyReport:
+    """Watch until SIGTERM, or until the reader of stdout has gone."""
+    stop, wake = os.pipe()
+    os.set_blocking(wake, False)
+    signal.set_wakeup_fd(wake)
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    poller = select.poll()
+    poller.register(stop, select.POLLIN)
+    poller.register(1, select.POLLERR)
+    try:
+        watcher = _Watcher(target)
+    except (DatabaseError, OSError) as error:
+        ready()
+        poller.poll()
+        return CopyReport(skipped=str(error))
+    with closing(watcher.events):
+        poller.register(watcher.events, select.POLLIN)
+        ready()
+        while True:
+            sources = {source for source, _ in poller.poll()}
+            watcher.handle_events()
+            if sources != {watcher.events.fileno()}:
+                return watcher.report()
+
+
+class _Watcher:
+    def __init__(self, target: Target) -> None:
+        self._target = target
+        self._container = find_container(target.container)
+        with closing(open_adapter(self._container, target)) as self._adapter:
+            self._files = self._adapter.data_files()
+        self._copiers: list[str] = []
+        self._written = False
+        self._skipped = ""
+        self._waiting: list[tuple[linux.FileEvent, str]] = []
+        self._examined: dict[int, float] = {}  # when each thread was last examined
+        self.events = linux.FileEvents()
+        use = linux.BEFORE_ACCESS if self._files.embedded else linux.BEFORE_OPEN
+        try:
+            with self._container.entered():
+                for path in self._files.paths:
+                    with suppress(FileNotFoundError):
+                        self.events.subscribe(path, use | linux.MODIFY | linux.ON_CHILDREN | linux.ON_DIRECTORY)
+                for path in self._files.logs:
+                    self.events.subscribe(path, linux.MODIFY | linux.ON_CHILDREN)
+        except OSError:
+            self.events.close()
+            raise
+
+    def report(self) -> CopyReport:
+        return CopyReport(next(iter(self._copiers), ""), self._written, self._skipped)
+
+    def handle_events(self) -> None:
+        self._sort_events()
+        while self._waiting:
+            event, program = self._waiting.pop(0)
+            if self._is_safe_to_copy():
+                # A final pass makes up for the same program's earlier ones.
+                self._copiers = [each for each in self._copiers if each != program]
+            elif program not in self._copiers:
+                self._copiers.append(program)
+            self._examined[event.thread] = time.monotonic()
+            self.events.release(event)
+
+    def _sort_events(self) -> None:
+        """Release all new events, except those of programs that may be copying."""
+        for event in self.events.take():
+            program = ""
+            with suppress(ProcessLookupError):
+                program = self._suspect(event)
+            if program:
+                self._waiting.append((event, program))
+            else:
+                self.events.release(event)
+
+    def _suspect(self, event: linux.FileEvent) -> str:
+        """Note what the event shows, and return the name of its program if that must be examined."""
+        name = Path(Process(os.getpid()).link(f"fd/{event.file}")).name.removesuffix(" (deleted)")
+        if event.mask & linux.MODIFY:
+            self._written |= bool(re.fullmatch(self._files.written, name))
+            if re.fullmatch(self._files.backup_ended, name):
+                self._copiers.clear()
+            return ""
+        if time.monotonic() - self._examined.get(event.thread, 0) < _ANSWER_LASTS_SECONDS:
+            return ""
+        thread = Process(event.thread)
+        program = Process(thread.status("Tgid")).name
+        if stat.S_ISDIR(os.fstat(event.file).st_mode):
+            return program if program in self._copiers else ""  # a final pass may find no file to copy
+        # A file that is mounted by itself can have another name in each container.
+        if not self._files.embedded and not re.fullmatch(self._files.unsafe, name):
+            return ""
+        if _NO_COPY.fullmatch(program) or self._adapter.is_engine(thread, program):
+            return ""
+        return "" if thread.arguments[-2:] == ["agent", "read"] else program
+
+    def _current_task(self) -> Container | None:
+        """Return the container that can write the files now: the first, or another task with its mounts."""
+        first = self._container
+        places = [place for place in first.mounts if Path(self._files.paths[0]).is_relative_to(place)]
+        for each in running_containers():
+            same_data = bool(places) and all(each.mounts.get(place) == first.mounts[place] for place in places)
+            successor = bool(first.service) and each.service == first.service and same_data
+            if (each.id == first.id or successor) and each.active:
+                return each
+        return None
+
+    def _is_safe_to_copy(self) -> bool:
+        container = self._current_task()
+        if container is None or not (self._files.embedded or self._target.engine in servers_in(container)):
+            return True
+        # The server may open files in order to answer, so a child asks while this process keeps releasing events.
+        answer, child_end = os.pipe()
+        child = os.fork()
+        if child == 0:
+            try:
+                self.events.close()
+                signal.alarm(_QUESTION_SECONDS)
+                with closing(open_adapter(container, self._target)) as adapter:
+                    os.write(child_end, b"yes" if adapter.in_backup_mode() else b"no")
+            except Unavailable:
+                os.write(child_end, b"no")  # it is starting or stopping
+            finally:
+                os._exit(0)
+        os.close(child_end)
+        while answer not in select.select([answer, self.events.fileno()], [], [])[0]:
+            self._sort_events()
+        reply = os.read(answer, 3)
+        os.close(answer)
+        os.waitpid(child, 0)
+        if not reply:
+            self._skipped = "the server did not say whether it was in a backup mode"
+        return reply == b"yes"

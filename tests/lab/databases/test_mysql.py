@@ -1,0 +1,118 @@
+"""The agent against a real MariaDB."""
+
+import pytest
+
+from product.databases import differences, docker
+from swarmdrill._internal.pipeline.databases.agent.protocol import Account
+
+SHOP = {"MARIADB_DATABASE": "shop", "MARIADB_USER": "shop", "MARIADB_PASSWORD": "it's \\secret"}
+SCHEMA = r"""
+CREATE TABLE orders (id INT AUTO_INCREMENT PRIMARY KEY, note VARCHAR(40) CHARSET utf8mb4, old TEXT CHARSET latin1,
+  price FLOAT, exact DOUBLE, at TIMESTAMP DEFAULT NOW(), flags BIT(3), doc JSON, KEY by_note (note),
+  CONSTRAINT cheap CHECK (price BETWEEN 0 AND 99 AND note <> 'x'));
+INSERT INTO orders (note, old, price, exact, flags, doc) VALUES ('🙂\n', 'é', 1.2345678, 1e0 / 3, 5, '{"a": 1}'),
+  (NULL, '', NULL, NULL, NULL, NULL);
+CREATE TABLE `odd ``name` (id INT, data LONGBLOB, CONSTRAINT parent FOREIGN KEY (id) REFERENCES orders (id));
+INSERT INTO `odd ``name` VALUES (1, 0x00ff), (1, 0x00ff);
+CREATE VIEW paid AS SELECT id, price * 2, 'a' FROM orders WHERE note IN ('a', 'b');
+CREATE TRIGGER keep BEFORE INSERT ON orders FOR EACH ROW SET NEW.price = 1;
+CREATE PROCEDURE total() SELECT 1 # it's one
+  + /* and */ 2;
+CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO SET @a = 1;
+CREATE USER clerk IDENTIFIED BY 'x'; CREATE USER idle; GRANT SELECT, UPDATE (note, price) ON orders TO clerk;
+CREATE ROLE reader; GRANT reader TO clerk;
+"""
+LOSSES = {
+    "DROP INDEX by_note ON orders": "index shop.orders.by_note",
+    "ALTER TABLE orders DROP CONSTRAINT cheap": "constraint shop.orders.cheap",
+    "ALTER TABLE `odd ``name` DROP FOREIGN KEY parent": "constraint shop.odd `name.parent",
+    "DROP TRIGGER keep": "trigger shop.orders.keep",
+    "DROP PROCEDURE total": "routine shop.total",
+    "DROP EVENT nightly": "event shop.nightly",
+    "DROP VIEW paid": "view shop.paid",
+    "DROP USER idle": "account idle@%",
+    "REVOKE SELECT ON orders FROM clerk": "grant on shop.orders to clerk@%",
+    "UPDATE orders SET note = '?\\n' WHERE id = 1": "rows of table shop.orders",
+    "UPDATE `odd ``name` SET data = 0x003f": "rows of table shop.odd `name",
+}
+
+
+def test_restored_dump_is_identical_and_each_loss_is_named(start):
+    original, restored = (start("mysql", **SHOP) for _ in range(2))
+    assert original.detect() == ["mysql"]
+    original.run(SCHEMA)
+    original.run("CREATE SEQUENCE s; CREATE TABLE numbered (n INT DEFAULT NEXTVAL(s)); INSERT INTO numbered VALUES ()")
+    before = original.read_healthy()
+    original.shell("mkdir /var/lib/mysql/dumps")
+    assert differences(before, original.read_healthy()) == set()
+    restored.shell("mariadb -uroot", original.shell("mariadb-dump -uroot -RE --skip-add-locks --databases mysql shop"))
+    assert "account clerk@%" in differences(before, restored.read("contents"))
+    restored.run("FLUSH PRIVILEGES")
+    assert differences(before, restored.read_healthy()) == set()
+
+    restored.run(";".join([*LOSSES, "ALTER SEQUENCE s RESTART", "ALTER USER shop IDENTIFIED BY 'other'"]))
+    after = restored.read("contents", "try_login", choices=before.choices)
+    assert differences(before, after) == set(LOSSES.values())
+    assert after.counters_behind == ["sequence shop.s"]
+    assert after.unusable == "user shop: the login was refused (error 1045)"
+    assert {table.rewrites for table in after.tables} == {None}
+
+
+def test_writer_survives_dumps_and_only_unlocked_copies_are_reported(start):
+    database = start("mysql", **SHOP)
+    database.run("CREATE TABLE middle (n INT)")
+    copy = "cp /var/lib/mysql/shop/middle.ibd /tmp"
+    with database.writing() as writer:
+        assert database.copier("for n in $(seq 30); do mariadb-dump -uroot shop > /var/lib/mysql/dump.sql; done") == ""
+        assert database.copier(f"mariadb -uroot -e 'FLUSH TABLES WITH READ LOCK'; {copy}") == "cp"
+        for lock in (
+            "FLUSH TABLES WITH READ LOCK",
+            "BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT",
+            "FLUSH TABLES shop.middle FOR EXPORT",
+        ):
+            assert database.copier(f"mariadb -uroot -e '{lock};\nsystem {copy}'") == "", lock
+        database.restart()
+        writer.wait()
+    reading = database.read_healthy()
+    assert reading.writes[0] == reading.writes[1]
+    assert set(writer.numbers) <= {n for low, high in reading.writes[0] for n in range(low, high + 1)}
+    assert [(table.name, table.rewrites) for table in reading.tables] == [("table shop.middle", 0)]
+
+
+@pytest.mark.nightly
+def test_damaged_and_missing_files_are_corrupt(start):
+    database = start("mysql", MARIADB_ROOT_PASSWORD="root's", **SHOP)
+    database.run(";".join(f"CREATE TABLE {name} SELECT seq FROM seq_1_to_5000" for name in ("corrupt", "torn", "gone")))
+    docker("stop", database.id)
+    (database.volume / "shop/gone.ibd").unlink()
+    with (database.volume / "shop/torn.ibd").open("r+b") as file:
+        file.seek(6 * 16384 + 500)
+        file.write(b"\xff" * 100)
+    database.restart()
+    for flag in ("integrity", "contents"):
+        reading = database.read(flag)
+        assert (reading.corrupt, reading.skipped) == (["table shop.gone", "table shop.torn"], {})
+
+
+@pytest.mark.nightly
+def test_random_root_password_leaves_the_applications_view(start):
+    command = ("start-maria", "--port=3399", "--socket=/tmp/other.sock")
+    database = start("mysql", *command, MARIADB_RANDOM_ROOT_PASSWORD="1", MYSQL_UNIX_PORT="/nowhere", **SHOP)
+    reading = database.read("contents", "integrity", "try_write")
+    assert (list(reading.objects), list(reading.skipped), reading.unusable) == (["database shop"], ["accounts"], "")
+    assert database.read(admin=Account("root", "wrong")).problem == "denied"
+    assert database.copier("cp /var/lib/mysql/ibdata1 /tmp") == "cp"
+
+
+@pytest.mark.nightly
+def test_server_without_variables_is_written_as_root(start):
+    database = start("mysql")
+    database.run("CREATE DATABASE a; CREATE DATABASE b; CREATE TABLE b.t (n INT, required INT NOT NULL)")
+    assert database.read_healthy().choices == {
+        "admin": "root",
+        "application": "root",
+        "database": "b",
+        "route": "local",
+    }
+    with database.writing():
+        database.read_healthy()
