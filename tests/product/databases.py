@@ -115,6 +115,7 @@ class Database:
     def read(self, *flags, **target):
         request = {"target": replace(self.target, **target), **dict.fromkeys(flags, True)}
         with running_agent("read", request) as process:
+            assert select.select([process.stdout], [], [], 90)[0], "the read has stalled"
             records, _, reply = process.stdout.read()[:-1].rpartition(b"\n")
         reading = Reading(**json.loads(reply))
         reading.tables = [Table(**each) for each in reading.tables]

@@ -121,9 +121,15 @@ class Redis(Server):
         return _DEFAULTS.get(name, "") if value is None else value
 
     def _info(self, section: str) -> dict[str, str]:
-        # INFO alone is printed as plain lines, but not as part of a transaction's reply.
-        (text,) = _run(self.admin, "MULTI", f"INFO {section}", "EXEC")[-1]
-        return dict(line.split(":", 1) for line in _text(text).splitlines() if ":" in line)
+        # INFO is printed as plain lines, so the reply to PING marks its end.
+        text = ""
+        blocks = self.admin.exchange(f"INFO {section}\nPING\n", LOGIN_SECONDS)
+        while not (last := re.search(r'("PONG"|ERROR,".*)\n', text)):
+            text += next(blocks).decode(errors="replace")
+        parse_reply(last[1])
+        if not text.startswith("#"):
+            raise Forbidden("the command INFO is forbidden or disabled")
+        return dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
 
     def admin_logins(self) -> list[Login]:
         passwords = [words[1] for words in reversed(self._settings) if words[0] == "requirepass"]
@@ -195,8 +201,15 @@ class Redis(Server):
 
     def _read_writes(self) -> list[list[list[int]]]:
         first, last = WRITER_TABLES
-        commands = ("MULTI", f"LLEN {first}", f"LRANGE {first} 0 -1", f"LRANGE {last} 0 -1", "EXEC")
-        length, *values = map(_text, _run(self.admin, self._select, *commands)[-1])
+        commands = (f"LLEN {first}", f"LRANGE {first} 0 -1", f"LRANGE {last} 0 -1")
+        try:
+            reply = _run(self.admin, self._select, "MULTI", *commands, "EXEC")[-1]
+        except DatabaseError as error:
+            if error.code != "OOM":
+                raise
+            # A full server refuses all transactions, including the writer's.
+            reply = [value for each in _run(self.admin, *commands) for value in each]
+        length, *values = map(_text, reply)
         lists = (values[: int(length)], values[int(length) :])
         return [as_ranges(int(value) for value in each if value.isdigit()) for each in lists if each]
 

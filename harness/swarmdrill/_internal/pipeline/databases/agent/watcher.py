@@ -115,6 +115,8 @@ class _Watcher:
             return ""
         thread = Process(event.thread)
         program = Process(thread.status("Tgid")).name
+        if program == "exe":  # dockerd starts its helpers as /proc/self/exe
+            program = Path(thread.link("exe")).name
         if stat.S_ISDIR(os.fstat(event.file).st_mode):
             return program if program in self._copiers else ""  # a final pass may find no file to copy
         # A file that is mounted by itself can have another name in each container.
