@@ -11,8 +11,15 @@ from dataclasses import replace
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.data_model import MARKER_FILE, FileGroup, NodeCopy, Store
+from swarmdrill._internal.judge.databases import DATABASE_CAUSES, check_databases, compare_databases
+from swarmdrill._internal.judge.file_conditions import Condition, condition_of
 from swarmdrill._internal.judge.observation import Baseline, Observation
-from swarmdrill._internal.judge.queries import compare_queries, describe_task_move, is_confirmed_by_query
+from swarmdrill._internal.judge.queries import (
+    compare_queries,
+    describe_task_move,
+    is_confirmed_by_query,
+    shows_newest_data,
+)
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.services import SETTLE_SECONDS
@@ -25,26 +32,38 @@ _DAMAGE_DESCRIPTIONS = {
     Cause.DATA_CHANGED: message("different content"),
     Cause.DATA_WRONG_OWNER: message("wrong owner or mode"),
 }
-DATA_CAUSES = frozenset(
+_DAMAGE_BY_CONDITION = {
+    Condition.STALE: Cause.DATA_STALE,
+    Condition.TRUNCATED: Cause.DATA_TRUNCATED,
+    Condition.MISSING: Cause.DATA_MISSING,
+    Condition.DIFFERENT: Cause.DATA_CHANGED,
+}
+DATA_CAUSES = DATABASE_CAUSES.union(
     {*_DAMAGE_DESCRIPTIONS, Cause.DATA_EMPTY, Cause.DATA_DETACHED, Cause.DATA_WRONG_NODE, Cause.QUERY_MISMATCH}
 )
 
 
 def check_data(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Check that every store listed under `data:` in drill.yaml is intact on the nodes where its tasks run."""
+    """Check that every store and database under `data:` in drill.yaml is intact on the nodes where its tasks run."""
     for store in baseline.data.stores:
-        if store.is_listed:
+        if store.policy in ("files", "query"):
             findings = list(compare_store(store, baseline, now))
             yield from findings or _report_volatile_files(store, baseline, now)  # the latter only for an intact store
     yield from compare_queries(None, baseline, now)  # the queries that belong to no store
+    yield from check_databases(baseline, now)
 
 
 def _report_volatile_files(store: Store, baseline: Baseline, now: Observation) -> Iterator[NotChecked]:
-    """Report the restored files that cannot be compared because they keep changing, unless a query checks them."""
-    if not store.compares_files or not baseline.data.restore_has_begun or baseline.data.has_query(store):
+    """Report the restored files that cannot be compared because they keep changing."""
+    if not store.compares_files or not baseline.data.restore_has_begun:
         return
     if number := count_files(filter(is_volatile, files_in_use(store, baseline, now))):
         text = message("The application keeps changing {number} of its files. Check them with a query.", number=number)
+        if baseline.data.has_query(store):
+            text = message(
+                "The application keeps changing {number} of its files. Only what its queries read is checked.",
+                number=number,
+            )
         yield NotChecked(str(store), text)
 
 
@@ -60,7 +79,6 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
         return
     if not originals or not all(each.exists for each in originals):
         yield NotChecked(str(store), message("It was not found on its nodes before the backup"), required=True)
-    current_copies = [each for each in now.data.copies if each.store == store.name]
     for original, service, copy in copies_in_use(store, baseline, now):
         if not original.written:  # an anonymous volume that the application never wrote to
             continue
@@ -68,7 +86,7 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
             yield NotChecked(str(store), original.error or copy.error, required=True)
         elif not _is_intact(copy, original, baseline):
             # If another node's copy, which the service does not mount, is intact, the task has moved off its data.
-            unmounted = [each for each in current_copies if service not in each.services]
+            unmounted = [each for each in now.data.copies if each.store == store.name and service not in each.services]
             if nodes_with_data := [each.machine for each in unmounted if _is_intact(each, original, baseline)]:
                 text = describe_task_move(store, service, copy.machine, nodes_with_data)
                 yield _make_finding(Cause.DATA_WRONG_NODE, text, store, copy.machine)
@@ -78,15 +96,14 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
 
 def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterator[tuple[NodeCopy, str, NodeCopy]]:
     """Yield (original copy, service that used it, copy that the service uses now) for each original of a store."""
-    copies = [each for each in now.data.copies if each.store == store.name] if now.data else []
     read_error = message("Its files could not be read on the node")
     if store.is_anonymous:
         read_error = message("No running task mounts it")
     unread_placeholder = NodeCopy(store.name, machine="", error=read_error)  # stands in if no copy was observed
     for original in baseline.data.original_copies(store):
-        # If a query proves that the data is back, files that the application has replaced since are not damage.
-        if baseline.data.restore_has_begun and is_confirmed_by_query(store, original, baseline, now):
-            copies = [_ignore_replaced_files(each, original) for each in copies]
+        copies = [each for each in now.data.copies if each.store == store.name] if now.data else []
+        if baseline.data.restore_has_begun:
+            copies = [_apply_stronger_evidence(store, each, original, baseline, now) for each in copies]
         # `old_name` maps a replacement machine to the machine that it replaced.
         on_original_node = [each for each in copies if baseline.old_name(each.machine) == original.machine]
         for service in original.services or [""]:  # "" if no service mounted it
@@ -104,13 +121,30 @@ def _find_candidate_copies(service: str, copies: list[NodeCopy], on_original_nod
     return unreadable or [*on_original_node, *copies]
 
 
-def _ignore_replaced_files(copy: NodeCopy, original: NodeCopy) -> NodeCopy:
-    """Return the copy with rewritten or rotated files marked as changing (`busy`), so their content is not compared."""
+def _apply_stronger_evidence(
+    store: Store, copy: NodeCopy, original: NodeCopy, baseline: Baseline, now: Observation
+) -> NodeCopy:
+    """Return a restored copy without the differences that the user's own data outweighs."""
     if original.machine not in copy.files:
         return copy
-    files = copy.files[original.machine]
-    # `replaced` files were rotated, or rewritten with content that is in neither of the drill's backups.
-    groups = (replace(each, content="other", busy=True) if each.replaced else each for each in files)
+    groups = list(copy.files[original.machine])
+    databases = [each for each in compare_databases(baseline, now, store) if each.database.machine == original.machine]
+    # A database is judged by its contents. Only a listed one is tried for writing, so the others keep their owners.
+    if databases and all(each.database.is_listed or each.is_proven for each in databases):
+        checks_owners = not all(each.database.is_listed for each in databases)
+        other_owners = [replace(each, content="same") for each in groups if each.database and each.access]
+        groups = [each for each in groups if not each.database] + (other_owners if checks_owners else [])
+    # If a query shows that the data is back, files that the application has rotated or rewritten since are no damage.
+    if is_confirmed_by_query(store, original, baseline, now):
+        groups = [replace(each, content="other", busy=True) if each.replaced else each for each in groups]
+    # The marker decides only if nothing else shows which backup this is.
+    is_age_known = (
+        any(each.newest for each in groups)
+        or shows_newest_data(store, original, baseline, now)
+        or any(each.has_newest_data or (each.database.is_listed and any(each.findings())) for each in databases)
+    )
+    if is_age_known or baseline.data.ignores_marker:
+        groups = [each for each in groups if each.kind != "marker" or each.content == "same"]
     return replace(copy, files={**copy.files, original.machine: tuple(groups)})
 
 
@@ -123,23 +157,14 @@ def files_in_use(store: Store, baseline: Baseline, now: Observation) -> list[Fil
 
 def is_volatile(group: FileGroup) -> bool:
     """Whether the application writes to these files, so that their content cannot be compared."""
-    # The files were restored (`inherited`: older than their tasks), and those tasks have modified them since.
-    is_updated_since_restore = group.inherited and group.rewritten and group.content == "other"
-    # `busy` files were already changing before the disaster.
-    return group.kind == "file" and group.content != "same" and (group.busy or is_updated_since_restore)
+    return condition_of(group) is Condition.CHANGING
 
 
 def damage_kind(group: FileGroup) -> Cause | None:
-    """Return the kind of damage to a group of files, or None. Volatile files may differ, but not vanish or shrink."""
-    if group.content == "absent":
-        return Cause.DATA_MISSING
-    if group.content in ("emptied", "shrunk"):  # shrunk: an append-only file is now shorter
-        return Cause.DATA_TRUNCATED
-    if group.content == "same" or is_volatile(group):  # the content is acceptable, so only owner and mode remain
-        # `access` is set only if the owner or mode differs from the original's.
-        return Cause.DATA_WRONG_OWNER if group.access and group.kind != "marker" else None
-    # earlier: as in the previous backup; shorter: smaller than in any scan; other: any other difference.
-    return {"earlier": Cause.DATA_STALE, "shorter": Cause.DATA_TRUNCATED}.get(group.content, Cause.DATA_CHANGED)
+    """Return the kind of damage to a group of files, or None."""
+    if cause := _DAMAGE_BY_CONDITION.get(condition_of(group)):
+        return cause
+    return Cause.DATA_WRONG_OWNER if group.access and group.kind != "marker" else None
 
 
 def count_files(groups: Iterable[FileGroup]) -> int:
@@ -191,7 +216,7 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
             path=store.target,
         )
         return _make_finding(Cause.DATA_DETACHED, text, store, copy.machine)
-    if _has_lost_all_files(groups):
+    if _has_lost_all_files(groups) and not store.has_database:
         text = message("{store} has lost all its data", store=str(store))
         return _make_finding(Cause.DATA_EMPTY, text, store, copy.machine)
     groups_by_cause: dict[Cause, list[FileGroup]] = {}
@@ -223,6 +248,8 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
 def _describe_damage_kind(cause: Cause, groups: Sequence[FileGroup]) -> Iterator[Message]:
     """Describe how many files or directories have one kind of damage, and any change of their owner or mode."""
     fault = _DAMAGE_DESCRIPTIONS[cause]
+    if all(each.content == "returned" for each in groups):
+        fault = message("deleted before the last backup, but back")
     if files := [each for each in groups if each.kind == "file"]:
         number, size = count_files(files), files[0].size
         yield message("{fault}: {number} of the files (one had {size} bytes)", fault=fault, number=number, size=size)

@@ -13,13 +13,14 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from swarmdrill._internal.base.serialization import Text
+from swarmdrill._internal.judge.database_model import Database, DatabaseState
 
 MARKER_FILE = ".swarmdrill-marker"
 ANY_SLOT = "any"  # the slot (replica number) of a query that reads over the network, so that any task will do
 # How a file's content compares with the baseline. `earlier`: it is that of the previous backup. `shrunk`: a file that
 # only ever grew is now clearly smaller. `shorter`: it is smaller than ever seen, but only slightly, or it has shrunk
-# before. `other`: any other change.
-Content = Literal["same", "absent", "earlier", "emptied", "shrunk", "shorter", "other"]
+# before. `other`: any other change. `returned`: it was deleted before the last backup, but is back.
+Content = Literal["same", "absent", "earlier", "emptied", "shrunk", "shorter", "other", "returned"]
 
 
 @dataclass(frozen=True)
@@ -37,6 +38,7 @@ class Store:
     slot: str = ""  # the replica that mounts it
     target: str = ""  # the mount point in the container
     inside: str = ""  # the name of a listed store whose mount point encloses `target`; they share one policy
+    has_database: bool = False  # it holds a database that `data.databases` lists; `policy` covers its other files
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"
@@ -48,7 +50,7 @@ class Store:
     @property
     def is_listed(self) -> bool:
         """Whether the `data:` section of drill.yaml requires this store to survive."""
-        return self.policy in ("files", "query")
+        return self.has_database or self.policy in ("files", "query")
 
     @property
     def compares_files(self) -> bool:
@@ -71,6 +73,8 @@ class FileGroup:
     # The application replaced the files. Either they are `rewritten` with content that is in neither of the drill's
     # backups, or they are absent because of rotation, as from app.log.1 to app.log.2.
     replaced: bool = False
+    database: bool = False  # a database's own files
+    newest: bool = False  # the files are as in the last backup, and the previous backup did not have that content
 
 
 @dataclass(frozen=True)
@@ -116,6 +120,7 @@ class DataState:
 
     copies: tuple[NodeCopy, ...] = ()
     queries: Mapping[str, QueryResult] = field(default_factory=dict)  # by the query's key in drill.yaml plus its task
+    databases: Mapping[str, DatabaseState] = field(default_factory=dict)  # keyed like `DataBaseline.databases`
 
 
 @dataclass(frozen=True)
@@ -133,6 +138,8 @@ class DataBaseline:
     lost_images: tuple[str, ...] = ()  # those that the disaster destroyed
     # The content probes that were not passing when the restore began. The values are their services' names.
     probes: Mapping[str, str] = field(default_factory=dict)
+    databases: Mapping[str, Database] = field(default_factory=dict)  # by name and task
+    ignores_marker: bool = False  # `data.ignore` matches it, so it can prove a restore but not fail one
 
     @property
     def restore_has_begun(self) -> bool:

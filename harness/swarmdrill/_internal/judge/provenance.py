@@ -9,6 +9,7 @@ from dataclasses import replace
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.data import files_in_use
 from swarmdrill._internal.judge.data_model import Store
+from swarmdrill._internal.judge.databases import compare_databases
 from swarmdrill._internal.judge.queries import is_confirmed_by_query
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
@@ -49,15 +50,18 @@ def _parts_came_from_backup(checkpoint: Checkpoint, *, has_recovered: bool) -> I
         if _came_from_backup(store, checkpoint):
             yield True
         # Missing proof counts only against a store that drill.yaml lists under `data` and queries. Skip the others.
-        elif store.is_listed and data.has_query(store):
+        elif store.has_database or (store.is_listed and data.has_query(store)):
             yield False
 
 
 def _came_from_backup(store: Store, checkpoint: Checkpoint) -> bool:
-    """Whether a query or the files prove that a destroyed store came back from the backup."""
+    """Whether a query, a database or the files prove that a destroyed store came back from the backup."""
     baseline, now = checkpoint.baseline, checkpoint.observation
     destroyed = baseline.data.destroyed_copies(store)  # each node can have its own copy
     if any(is_confirmed_by_query(store, each, baseline, now) for each in destroyed):
+        return True
+    machines = {each.machine for each in destroyed}
+    if any(each.is_proven and each.database.machine in machines for each in compare_databases(baseline, now, store)):
         return True
     # Compare only the destroyed copies (`originals`): files that survived the disaster prove nothing.
     destroyed_only_baseline = replace(baseline, data=replace(baseline.data, originals=tuple(destroyed)))

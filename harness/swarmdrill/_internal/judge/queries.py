@@ -5,9 +5,10 @@ in every task of its service, because each node has its own copy of the store, s
 """
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge.data_model import ANY_SLOT, NodeCopy, QueryResult, Store
+from swarmdrill._internal.judge.data_model import ANY_SLOT, DataState, NodeCopy, QueryResult, Store
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
@@ -60,6 +61,14 @@ def is_confirmed_by_query(store: Store, original: NodeCopy, baseline: Baseline, 
     return bool(matches) and all(matches)
 
 
+def shows_newest_data(store: Store, original: NodeCopy, baseline: Baseline, now: Observation) -> bool:
+    """Return whether the queries of this copy match the last backup, and would not match the previous one."""
+    if not baseline.data.earlier or not is_confirmed_by_query(store, original, baseline, now):
+        return False
+    at_previous_backup = Observation({}, data=DataState(queries=baseline.data.earlier))
+    return not is_confirmed_by_query(store, original, replace(baseline, former={}), at_previous_backup)
+
+
 def compare_queries(store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Compare the queries that read `store` with the baseline. None selects those that read no known store."""
     for key, expected in baseline.data.queries.items():
@@ -86,7 +95,7 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
         needs_task = not is_global or expected.machine in map(baseline.old_name, now.eligible_machines)
         yield NotChecked(name, message("{service} has no running task", service=service), required=needs_task)
     elif matches_baseline(expected, actual):
-        is_only_evidence = store is None or store.policy == "query"  # no comparison of files shows the data's age
+        is_only_evidence = store is None or (store.policy == "query" and not store.has_database)  # of the data's age
         if len(expected.candidates) > 1:  # the query may have read any of several stores
             text = message("{service} has several mounts. Name the one that it reads in volume.", service=service)
             yield NotChecked(message("The volume behind {query}", query=expected.query), text)

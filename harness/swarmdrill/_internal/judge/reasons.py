@@ -264,6 +264,56 @@ class Cause(StrEnum):
         "A task runs on a different node than its data.",
         message("Pin the service to one node with a placement constraint, and restore its data on that node."),
     )
+    DATABASE_CORRUPT = (
+        "database-corrupt",
+        Severity.LOSS,
+        "A database fails its engine's integrity check.",
+        message(
+            "Do not copy the files of a running database. Use a dump or the engine's backup mode, or stop it first."
+        ),
+    )
+    DATABASE_DIFFERS = (
+        "database-differs",
+        Severity.LOSS,
+        "A database's objects or rows differ from those at the last backup.",
+        message(
+            "Dump every database with its accounts and routines, load it into an empty server, and stop on errors. "
+            "Add whatever needs no backup to the ignore list of its entry in data.databases."
+        ),
+    )
+    DATABASE_INCONSISTENT = (
+        "database-inconsistent",
+        Severity.LOSS,
+        "A restored database has only a part of some transactions.",
+        message("Read all tables from one snapshot, with one run of the dump program and its option for consistency."),
+    )
+    DATABASE_UNUSABLE = (
+        "database-unusable",
+        Severity.LOSS,
+        "A database cannot be opened, or the application's account cannot log in or write.",
+        message("Restore its accounts, passwords and file owners too, and leave it neither locked nor read-only."),
+    )
+    WRITES_LOST = (
+        "writes-lost",
+        Severity.LOSS,
+        "A restored database lacks writes that it acknowledged before the last backup began.",
+        message(
+            "Wait for each dump or snapshot to finish, include the database's log, and restore the newest backup. "
+            "If the backup is meant to trail the database, set max_lag."
+        ),
+    )
+    LIVE_WRITES_LOST = (
+        "live-writes-lost",
+        Severity.LOSS,
+        "A backup or an upgrade made the live database lose acknowledged writes.",
+        message("Give the database time to shut down, keep its data in a named volume, and pin it to that node."),
+    )
+    CHANGE_FAILED = (
+        "change-failed",
+        Severity.LOSS,
+        "A step of `data.change` failed after the restore. Without `data.databases`, this is a warning.",
+        message("Check that the restored application accepts writes, and that the step works with the next $BACKUP."),
+    )
     QUERY_MISMATCH = (
         "query-mismatch",
         Severity.LOSS,

@@ -31,6 +31,7 @@ class _Entry(NamedTuple):
     modified_at: float
     created_at: float
     family: str = ""  # a hash of the name without its numbers
+    role: str = ""  # `database` for a database's own files
 
 
 @dataclass(frozen=True)
@@ -41,6 +42,7 @@ class ReferenceManifests:
     before_previous_backup: Path | None = None
     later_scans: tuple[Path, ...] = ()  # between the last backup's start and the disaster; they reveal busy files
     after_damage: Path | None = None  # after a disaster that the user defined, and before the restore
+    was_emptied: bool = False  # the disaster left none of the files
 
     def linked_into(self, directory: Path) -> "ReferenceManifests":
         """Return the same manifests as hard links in `directory`, where they outlive the originals."""
@@ -85,13 +87,19 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     """
     counts = Counter[FileGroup]()
     example_sizes: dict[FileGroup, int] = {}  # the size of each group's first file, which helps the user to find it
-    absent_by_family, added_by_family = Counter[str](), Counter[str]()
+    absent_by_family = Counter[tuple[str, bool]]()  # by family, and whether it is a database's
+    added_by_family = Counter[str]()
     manifests = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
     rows = _join_by_file([*manifests, *reference.later_scans])  # a row has one file's entry in each manifest
     for backed_up, current, previous_backup, after_damage, *later_entries in rows:
         if backed_up is None:  # the file is new since the backup
             if current and current.modified_at >= tasks_created_at:
                 added_by_family[current.family] += 1  # written by the application, perhaps by rotation
+            was_deleted = reference.was_emptied and not any(later_entries)
+            if was_deleted and current and _is_from_previous_backup(current, previous_backup, tasks_created_at):
+                group = FileGroup("file", "returned")
+                counts[group] += 1
+                example_sizes.setdefault(group, current.size)
             continue
         # If a later scan lacks the file, the application deleted it during the backup, which need not contain it.
         if None in later_entries and backed_up.kind != "marker":
@@ -102,18 +110,33 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
         else:
             group = FileGroup(backed_up.kind, "absent")
             if backed_up.kind == "file" and backed_up.family:
-                absent_by_family[backed_up.family] += 1
+                absent_by_family[backed_up.family, bool(backed_up.role)] += 1
+        if backed_up.role:
+            group = replace(group, database=True)
+        elif reference.before_previous_backup and group.kind == "file" and group.content == "same":
+            is_new = previous_backup is None or previous_backup.checksum != backed_up.checksum
+            was_spared = after_damage is not None and after_damage.checksum == backed_up.checksum
+            # An empty file, or one that the restarted application wrote, says nothing about the backup's age.
+            is_restored = backed_up.size > 0 and not was_spared and not group.rewritten
+            group = replace(group, newest=is_new and is_restored)
         counts[group] += 1
         example_sizes.setdefault(group, backed_up.size)
     # A family's absent files were rotated, not lost, if it has at least as many new files. Move them to another group.
-    rotated_count = sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count)
-    if rotated_count:
-        lost_group = FileGroup("file", "absent")  # so far, it includes the rotated files
-        rotated_group = replace(lost_group, replaced=True)
-        counts[lost_group] -= rotated_count
-        counts[rotated_group] = rotated_count
-        example_sizes[rotated_group] = example_sizes[lost_group]
+    for (family, is_database), count in absent_by_family.items():
+        if added_by_family[family] >= count:
+            lost_group = FileGroup("file", "absent", database=is_database)  # so far, it includes the rotated files
+            rotated_group = replace(lost_group, replaced=True)
+            counts[lost_group] -= count
+            counts[rotated_group] += count
+            example_sizes[rotated_group] = example_sizes[lost_group]
     return tuple(replace(group, count=count, size=example_sizes[group]) for group, count in counts.items() if count)
+
+
+def _is_from_previous_backup(current: _Entry, previous_backup: _Entry | None, tasks_created_at: float) -> bool:
+    """Return whether the restore, and not the application, put back a file of the previous backup."""
+    if previous_backup is None or current.kind != "file" or current.role:
+        return False
+    return current.checksum == previous_backup.checksum and current.created_at < tasks_created_at
 
 
 def _classify_existing_file(
@@ -172,8 +195,8 @@ def _join_by_file(manifests: Sequence[Path | None]) -> Iterator[list[_Entry | No
 
     def entries(column: int, path: Path) -> Iterator[tuple[_Entry, int]]:
         with path.open(encoding="ascii") as lines:
-            for key, kind, access, checksum, size, modified, created, *family in map(str.split, lines):
-                yield _Entry(key, kind, access, checksum, int(size), float(modified), float(created), *family), column
+            for key, kind, access, checksum, size, modified, created, *rest in map(str.split, lines):
+                yield _Entry(key, kind, access, checksum, int(size), float(modified), float(created), *rest), column
 
     merged = merge(*(entries(column, path) for column, path in enumerate(manifests) if path))
     for _, group in groupby(merged, key=lambda entry_and_column: entry_and_column[0].key):

@@ -63,6 +63,7 @@ class Scanner:
     ignore_patterns: Sequence[str]
     manifest_directory: Path
     _details_by_container: dict[str, _ContainerDetails] = field(default_factory=dict)
+    database_files: Mapping[str, Sequence[str]] = field(default_factory=dict)  # patterns, by store name
 
     def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
         """Read the stores on a machine (an anonymous volume only where its task runs). Errors go into the scans.
@@ -88,7 +89,8 @@ class Scanner:
         pids = {paths[store]: [self._details_of(id_).pid for id_ in owner_ids[store]] for store in paths}
         compared_paths = sorted({path for store, path in paths.items() if store.compares_files})
         run_script = partial(run_volume_files_script, ignore_patterns=self.ignore_patterns, markers=markers, pids=pids)
-        results = run_script(machine, compared_paths, self.manifest_directory) if compared_paths else {}
+        own = {path: self.database_files.get(store.name, ()) for store, path in paths.items()}
+        results = run_script(machine, compared_paths, self.manifest_directory, databases=own) if compared_paths else {}
         for store, path in paths.items():
             status, manifest = results[path] if store.compares_files else ("ok", None)
             copy = _describe_copy(machine, store, users[store], status)
@@ -134,15 +136,16 @@ def run_volume_files_script(
     markers: Mapping[str, str] | None = None,
     wipe: bool = False,
     pids: Mapping[str, Sequence[int]] | None = None,
+    databases: Mapping[str, Sequence[str]] | None = None,
 ) -> dict[str, tuple[str, Path]]:
     """Run the script `volume-files`. Return each path's status and its manifest in `directory`. Raises LabBroken.
 
     It first empties the paths if `wipe`, and writes `markers` (text by path). `pids` are the processes that should have
-    each path mounted; if one does not, the status is `unmounted`.
+    each path mounted; if one does not, the status is `unmounted`. `databases` has the patterns of databases' own files.
     """
     program = (files("swarmdrill._internal.pipeline") / "on_machines" / "volume-files").read_text(encoding="utf-8")
     request = {"paths": paths, "ignore": ignore_patterns, "markers": markers or {}, "wipe": wipe, "pids": pids or {}}
-    request |= {"marker": MARKER_FILE, "cache": CHECKSUM_CACHE}  # the script reads this request from stdin
+    request |= {"marker": MARKER_FILE, "cache": CHECKSUM_CACHE, "databases": databases or {}}
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     output = directory / machine.name
     results: list[tuple[str, Path]] = []  # a status and a manifest for each path, in the order of `paths`

@@ -1,0 +1,110 @@
+"""Define what the checks know about a database. The records name objects, but hold no row, key or password.
+
+The writer is swarmdrill's own client, which commits numbered writes to two tables. A write is acknowledged once the
+database has confirmed its commit.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Literal
+
+from swarmdrill._internal.base.serialization import Text
+
+Ranges = tuple[tuple[int, int], ...]  # numbers of writes, as sorted and disjoint (first, last) pairs
+# What the application was seen to do to a table while nothing else changed it.
+Activity = Literal["inserts", "updates", "deletes"]
+
+
+@dataclass(frozen=True)
+class ExpectedWrites:
+    """The writer's acknowledged writes at three moments."""
+
+    last_backup: Ranges  # when the last backup began
+    previous_backup: Ranges = ()
+    beyond_lag: Ranges = ()  # the permitted lag before the last backup began
+    are_atomic: bool = False  # each write goes to both tables in one transaction
+    longest_wait: float = 0.0  # the longest time without an acknowledgement during a backup, in seconds
+
+
+@dataclass(frozen=True)
+class Database:
+    """One copy of a database at the last backup."""
+
+    name: Text  # the service, followed by the file if it is SQLite
+    service: str
+    machine: str = ""
+    engine: str = ""  # only for reports
+    stores: tuple[str, ...] = ()  # the volumes and bind mounts that hold its files
+    # Whether `data.databases` lists it. If it was only found in other listed data, only corruption fails the drill.
+    is_listed: bool = True
+    has_server: bool = True  # False if applications open its file themselves
+    problem: Text = ""  # why it cannot be checked at all
+    writes: ExpectedWrites | None = None
+    no_writer: Text = ""  # why `writes` is None
+    max_lag: float | None = None  # from drill.yaml, in seconds
+    persistence_lag: float = 0.0  # from the server's configuration
+    backup_interval: float = 0.0  # the seconds between the last two backups
+    copied_by: Text = ""  # the program that copied its files while they were being written
+    accepted_copy: Text = ""  # the method that makes such a copy safe, according to drill.yaml
+    unwatched: Text = ""  # why such a copy would not have been seen
+
+    def __str__(self) -> str:
+        return f"database {self.name}"
+
+    @property
+    def permitted_lag(self) -> float:
+        return self.persistence_lag if self.max_lag is None else self.max_lag
+
+
+@dataclass(frozen=True)
+class TableDifference:
+    """How a table differs in the rows that stayed the same throughout the backup. The numbers count rows."""
+
+    name: Text
+    expected: int
+    missing: int = 0
+    changed: int = 0
+    outdated: int = 0  # they have a value from before the last backup
+    returned: int = 0  # they were deleted before the last backup
+    duplicated: int = 0
+    activity: tuple[Activity, ...] = ()
+    # The most rows that the restarted application may have updated or deleted: by the server's statistics or, without
+    # any, the changed rows that it had written at its first start.
+    rewritten: int = 0
+
+
+@dataclass(frozen=True)
+class Contents:
+    """A comparison of a database's contents with those at a backup."""
+
+    rows: int = 0  # how many were compared
+    missing: tuple[Text, ...] = ()  # objects, such as "role shop"
+    changed: tuple[Text, ...] = ()
+    returned: tuple[Text, ...] = ()
+    counters_behind: tuple[Text, ...] = ()
+    tables: tuple[TableDifference, ...] = ()  # only those that differ
+    # The newest of the compared rows: those that a new deployment has too, those added to it, or those written since
+    # the previous backup.
+    newest: Literal["initial", "seeded", "since-previous-backup"] = "initial"
+
+
+@dataclass(frozen=True)
+class DatabaseState:
+    """One copy of a database at one moment."""
+
+    machine: str = ""
+    problem: str = ""  # `no-task`, or one of the agent's: `unavailable`, `denied`, `missing` or `unsupported`
+    detail: Text = ""
+    tables: int = 0
+    rows: int = 0
+    is_emptied: bool = False  # it had tables at the last backup, and has none now
+    contents: Contents | None = None  # compared with the last backup; None before a restore
+    earlier_contents: Contents | None = None  # only what the previous backup had too; None unless lag is permitted
+    writes: tuple[Ranges, ...] = ()  # for each of the writer's tables that exists
+    acknowledged: Ranges = ()  # the running writer's writes until just before this reading
+    # The seconds from the newest write that is back to the last backup's start (at least 0), and to the disaster.
+    lag: float | None = None
+    recovery_point: float | None = None
+    corrupt: tuple[Text, ...] = ()
+    unusable: Text = ""  # why the application's account cannot log in or write
+    skipped: Mapping[str, Text] = field(default_factory=dict)  # by check or object: why it was not checked

@@ -1,0 +1,191 @@
+"""Check each database: its contents, the writer's writes, its integrity and the application's account.
+
+Before a restore, the checks ask only whether the backup or upgrade harmed the live database. They know no engine.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+from swarmdrill._internal.base.messages import Message, join_messages, message
+from swarmdrill._internal.judge import database_writes
+from swarmdrill._internal.judge.data_model import Store
+from swarmdrill._internal.judge.database_contents import abridge, list_damage, list_undecided_tables
+from swarmdrill._internal.judge.database_model import Contents, Database, DatabaseState
+from swarmdrill._internal.judge.observation import Baseline, Observation
+from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
+from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.judge.results import NotChecked
+
+DATABASE_CAUSES = frozenset(
+    {
+        Cause.DATABASE_CORRUPT,
+        Cause.DATABASE_DIFFERS,
+        Cause.DATABASE_INCONSISTENT,
+        Cause.DATABASE_UNUSABLE,
+        Cause.LIVE_WRITES_LOST,
+        Cause.WRITES_LOST,
+    }
+)
+_PROBLEMS_OF_THE_DATABASE = ("unavailable", "denied", "missing")  # the others say nothing about its condition
+_MAX_EVIDENCE_LINES = 50
+
+
+@dataclass(frozen=True)
+class DatabaseComparison:
+    """One copy of a database at the last backup, and now."""
+
+    database: Database
+    state: DatabaseState
+    is_restored: bool  # a restore has begun
+
+    def findings(self) -> Iterator[Reason]:
+        """Yield the damage. In a database that `data.databases` does not list, all but corruption is a warning."""
+        for reason in () if self.database.problem else self._find_damage():
+            is_warning = not self.database.is_listed and reason.cause is not Cause.DATABASE_CORRUPT
+            yield replace(reason, allowed=is_warning)
+
+    def _find_damage(self) -> Iterator[Reason]:
+        database, state = self.database, self.state
+        if state.corrupt:
+            text = message("the integrity check fails for {names:,}", names=abridge(state.corrupt))
+            yield self._reason(Cause.DATABASE_CORRUPT, text)
+        elif state.problem in _PROBLEMS_OF_THE_DATABASE:
+            reason = self._reason(Cause.DATABASE_UNUSABLE, message("it cannot be opened: {why}", why=state.detail))
+            # A server that replays its log has until the deadline.
+            yield replace(reason, final_after=None) if state.problem == "unavailable" else reason
+        if state.problem:
+            return
+        if state.unusable:
+            text = message("the application's account cannot use it: {why}", why=state.unusable)
+            yield self._reason(Cause.DATABASE_UNUSABLE, text)
+        if not self.is_restored:
+            yield from (self._reason(*each) for each in database_writes.find_live_losses(state))
+            if state.is_emptied and not state.acknowledged:
+                yield self._reason(Cause.LIVE_WRITES_LOST, message("the live database has lost all its tables"))
+            return
+        if database.writes:
+            yield from (self._reason(*each) for each in database_writes.find_restore_losses(database.writes, state))
+        if (contents := self.required_contents) and (damage := list_damage(contents)):
+            reason = self._reason(Cause.DATABASE_DIFFERS, join_messages(abridge(damage)))
+            yield replace(reason, evidence=tuple(damage[:_MAX_EVIDENCE_LINES]))
+
+    def _reason(self, cause: Cause, why: Message) -> Reason:
+        name = str(self.database)
+        text = message("{name}: {why}", name=name, why=why)
+        return Reason(cause, text, self.state.machine, evidence=(text,), subject=name, final_after=QUERY_SETTLE_SECONDS)
+
+    @property
+    def has_all_writes(self) -> bool:
+        """Whether every write is back that was acknowledged before the last backup began."""
+        writes = self.database.writes
+        return writes is not None and database_writes.has_all(self.state, writes.last_backup)
+
+    @property
+    def is_lagging(self) -> bool:
+        """Whether lag is permitted, and the restored database is older than the last backup."""
+        if not self.database.permitted_lag or self.has_all_writes or self.state.contents is None:
+            return False
+        return database_writes.has_writer_tables(self.state) or bool(list_damage(self.state.contents))
+
+    @property
+    def _is_lag_longer_than_drill(self) -> bool:
+        return self.database.permitted_lag > self.database.backup_interval
+
+    @property
+    def required_contents(self) -> Contents | None:
+        """The comparison that decides; None if the database may be older than any that the drill recorded."""
+        state, writes = self.state, self.database.writes
+        is_empty = not state.rows and not any(state.writes)  # no lag explains that
+        if not self.is_lagging or is_empty:
+            return state.contents
+        reaches_previous_backup = writes is not None and database_writes.has_all(state, writes.previous_backup)
+        return state.earlier_contents if reaches_previous_backup or not self._is_lag_longer_than_drill else None
+
+    @property
+    def unread_reason(self) -> str:
+        """Why the database was not read; empty if it was."""
+        if self.database.problem or not self.state.problem:
+            return self.database.problem
+        return self.state.detail or message("{service} has no running task", service=self.database.service)
+
+    @property
+    def doubt(self) -> str:
+        """Why a restored database without findings is still not proven to be back; empty if it is."""
+        contents = self.required_contents
+        if self.unread_reason:
+            return self.unread_reason
+        is_lag_unconfirmed = self.is_lagging and self._is_lag_longer_than_drill and self.database.max_lag is None
+        if contents is None or is_lag_unconfirmed:
+            return message(
+                "It is older than the last backup, which a lag of {seconds:g} s permits. "
+                "Make the backup wait for the newest writes, or set max_lag.",
+                seconds=self.database.permitted_lag,
+            )
+        if undecided := list_undecided_tables(contents):
+            return message(
+                "Rows differ in {names:,}, and the application may have changed them. "
+                "If they need no backup, add them to the database's ignore list.",
+                names=abridge(undecided),
+            )
+        if contents.newest == "initial" and not any(self.state.writes):
+            return message("A new deployment has the same contents. Add rows with data.seed.")
+        return ""
+
+    @property
+    def is_proven(self) -> bool:
+        return self.is_restored and not self.doubt and not any(self.findings())
+
+    @property
+    def has_newest_data(self) -> bool:
+        """Whether it has data that the previous backup lacks, or is as new as its `max_lag` requires."""
+        contents = self.required_contents
+        if not contents or any(self.findings()):
+            return False
+        is_within_lag = self.is_lagging and self.database.max_lag is not None and self.is_proven
+        return self.has_all_writes or is_within_lag or contents.newest == "since-previous-backup"
+
+    def not_checked(self) -> Iterator[NotChecked]:
+        database, state = self.database, self.state
+        name = str(database)
+        if self.unread_reason:
+            is_reported = any(self.findings())
+            if not is_reported and (database.is_listed or self.is_restored):
+                yield NotChecked(name, self.unread_reason, required=database.is_listed and not database.problem)
+            return
+        for part, why in state.skipped.items():
+            yield NotChecked(message("{query} ({subject})", query=part, subject=name), why)
+        if database.unwatched:
+            yield NotChecked(message("How the files of {name} were copied", name=name), database.unwatched)
+        writes = message("The writes to {name}", name=name)
+        if database.no_writer:
+            yield NotChecked(writes, database.no_writer)
+        if not self.is_restored or not database.is_listed or any(self.findings()):
+            return
+        has_writer_tables = database_writes.has_writer_tables(state)
+        if database.writes and not has_writer_tables:
+            yield NotChecked(writes, message("The backup leaves out the writer's tables"))
+        age = message("The age of the data behind {query}", query=name)
+        if self.is_lagging and self._is_lag_longer_than_drill:
+            yield NotChecked(age, message("Its permitted lag is longer than the time between the drill's backups"))
+        elif not has_writer_tables and (self.is_lagging or not self.has_newest_data):
+            yield NotChecked(age, message("No row that was written since the previous backup shows its age"))
+        if self.doubt and not database.stores:  # otherwise the coverage table reports it
+            yield NotChecked(name, self.doubt)
+
+
+def compare_databases(baseline: Baseline, now: Observation, store: Store | None = None) -> list[DatabaseComparison]:
+    """Pair each database, or each that `store` holds, with its current state."""
+    states = now.data.databases if now.data else {}
+    unread = DatabaseState(problem="no-task", detail="" if now.data else now.report_unread("", "data").why)
+    return [
+        DatabaseComparison(database, states.get(key, unread), baseline.data.restore_has_begun)
+        for key, database in baseline.data.databases.items()
+        if store is None or store.name in database.stores
+    ]
+
+
+def check_databases(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
+    """Yield the failures, and what could not be checked. Warnings are left out, so that no wait lasts for them."""
+    for comparison in compare_databases(baseline, now):
+        yield from (each for each in comparison.findings() if not each.allowed)
+        yield from comparison.not_checked()

@@ -1,0 +1,240 @@
+"""Decide the result for a store (a volume or bind mount) by the order of evidence, which docs/data.md describes."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from swarmdrill._internal.base.messages import join_messages, message
+from swarmdrill._internal.judge.data import compare_store, copies_in_use, count_files, files_in_use, is_volatile
+from swarmdrill._internal.judge.data_model import FileGroup, NodeCopy, Store
+from swarmdrill._internal.judge.databases import DatabaseComparison, compare_databases
+from swarmdrill._internal.judge.observation import Baseline, Observation
+from swarmdrill._internal.judge.queries import is_confirmed_by_query
+from swarmdrill._internal.judge.reasons import Reason
+from swarmdrill._internal.judge.recording import Checkpoint
+from swarmdrill._internal.judge.results import Coverage, NotChecked
+
+
+@dataclass(frozen=True)
+class Evidence:
+    """What a drill saw of one store. A checkpoint is the observation after a backup or a restore."""
+
+    store: Store
+    checkpoints: Sequence[Checkpoint]
+    # Whether databases that `data.databases` does not list count against the store. They never change an exit code.
+    includes_warnings: bool = True
+
+    @property
+    def now(self) -> Observation:
+        return self.checkpoints[-1].observation
+
+    @cached_property
+    def destroyed(self) -> list[NodeCopy]:
+        return self.checkpoints[-1].baseline.data.destroyed_copies(self.store)
+
+    @property
+    def survivors(self) -> tuple[str, ...]:
+        """The nodes whose copy the disaster spared."""
+        return (self.baseline.data.survived or {}).get(self.store.name, ())
+
+    @cached_property
+    def baseline(self) -> Baseline:
+        """The last baseline, with only the copies that the disaster destroyed. The others prove nothing."""
+        baseline = self.checkpoints[-1].baseline
+        return replace(baseline, data=replace(baseline.data, originals=tuple(self.destroyed)))
+
+    @cached_property
+    def files(self) -> list[FileGroup]:
+        """The marker and the files, without those that a database's contents stand for."""
+        return files_in_use(self.store, self.baseline, self.now) if self.store.compares_files else []
+
+    @cached_property
+    def databases(self) -> list[DatabaseComparison]:
+        comparisons = compare_databases(self.baseline, self.now, self.store)
+        return [each for each in comparisons if each.database.machine not in self.survivors]
+
+    def is_queried(self, original: NodeCopy) -> bool:
+        return is_confirmed_by_query(self.store, original, self.baseline, self.now)
+
+
+def find_losses(store: Store, checkpoints: Sequence[Checkpoint]) -> list[Reason]:
+    """Return the failures of a store's files and queries at any checkpoint."""
+    findings = (finding for each in checkpoints for finding in compare_store(store, each.baseline, each.observation))
+    return list(dict.fromkeys(each for each in findings if isinstance(each, Reason)))
+
+
+def _damage_was_seen(evidence: Evidence) -> str:
+    losses = find_losses(evidence.store, evidence.checkpoints)
+    for checkpoint in evidence.checkpoints:
+        for database in compare_databases(checkpoint.baseline, checkpoint.observation, evidence.store):
+            losses += [each for each in database.findings() if evidence.includes_warnings or not each.allowed]
+    return join_messages(dict.fromkeys(each.text for each in losses))
+
+
+def _was_not_read(evidence: Evidence) -> str:
+    store, baseline = evidence.store, evidence.checkpoints[-1].baseline
+    if store.unsupported:
+        return store.unsupported
+    if not baseline.data.original_copies(store):
+        return message("No node has it")
+    if store.policy == "query" and not baseline.data.has_query(store):
+        problems = (each.problem for each in baseline.data.queries.values() if each.covers(store))
+        return next(problems, message("Its query did not run, because a stand-in or no task mounts it"))
+    findings = compare_store(store, baseline, evidence.now)
+    return next((each.why for each in findings if isinstance(each, NotChecked) and each.required), "")
+
+
+def _was_not_destroyed(evidence: Evidence) -> str:
+    data = evidence.checkpoints[-1].baseline.data
+    if not any(each.written for each in data.original_copies(evidence.store)):
+        return message("The application wrote nothing to it")
+    if not data.restore_has_begun:
+        return message("Its tasks still have it, but no restore was tested")
+    return "" if evidence.destroyed else _describe_survivors(evidence)
+
+
+def _describe_survivors(evidence: Evidence) -> str:
+    return message("It was in place on {machines:,} before the restore began", machines=evidence.survivors)
+
+
+def _method_cannot_be_trusted(evidence: Evidence) -> str:
+    for each in evidence.databases:
+        database = each.database
+        is_unsafe = database.copied_by and not database.accepted_copy and not _was_loaded_from_dump(evidence, each)
+        if is_unsafe and (database.is_listed or evidence.includes_warnings):
+            return message(
+                "{program} copied the files of {name} while they were being written, so another run can give a "
+                "corrupt copy. Use a dump or the engine's backup mode, or name a safe method in accept_copy.",
+                program=database.copied_by,
+                name=str(database),
+            )
+    if not any(each.kind == "file" for each in evidence.files) or not _files_came_from_backup(evidence):
+        return ""
+    in_use = copies_in_use(evidence.store, evidence.baseline, evidence.now)
+    unread_on = {copy.machine for original, _, copy in in_use if copy.late and not _was_read(evidence, original)}
+    if unread_on:
+        return message(
+            "Its files match, but they arrived on {machines:,} after the task had started. No query or content probe "
+            "shows that the application has read them.",
+            machines=sorted(unread_on),
+        )
+    return ""
+
+
+def _was_loaded_from_dump(evidence: Evidence, comparison: DatabaseComparison) -> bool:
+    """Return whether the running server created all its files itself, so that the restore used no copy of them."""
+    place = evidence.store.name, comparison.state.machine
+    copies = (
+        [each for each in evidence.now.data.copies if (each.store, each.machine) == place] if evidence.now.data else []
+    )
+    groups = [group for each in copies for group in each.files.get(comparison.database.machine, ())]
+    has_copied_files = any(each.database and each.kind == "file" and each.inherited for each in groups)
+    has_marker = any(each.kind == "marker" and each.content != "absent" for each in groups)
+    return comparison.database.has_server and bool(groups) and not has_copied_files and not has_marker
+
+
+def _was_read(evidence: Evidence, original: NodeCopy) -> bool:
+    """Return whether a query, a database check or a content probe shows that this copy was read."""
+    result_by_probe = evidence.now.probes or {}
+    service_by_probe = evidence.baseline.data.probes
+    results = [result_by_probe.get(name) for name, service in service_by_probe.items() if service in original.services]
+    is_served = any(result and result.good >= result.wanted for result in results)
+    is_loaded = any(each.is_proven and each.database.machine == original.machine for each in evidence.databases)
+    return is_served or is_loaded or evidence.is_queried(original)
+
+
+def _files_came_from_backup(evidence: Evidence) -> bool:
+    """Return whether a file is back that a new task cannot have created: the marker, or one of the right age."""
+    return any(
+        each.kind == "marker" or each.inherited or each.newest for each in evidence.files if not is_volatile(each)
+    )
+
+
+def _users_data_is_back(evidence: Evidence) -> str:
+    if _database_doubt(evidence) or _other_data_locations(evidence):
+        return ""
+    parts = []
+    proven = [each for each in evidence.databases if each.is_proven]
+    services = {each.database.service for each in proven}
+    if {each.database.machine for each in proven} >= {each.machine for each in _copies_of(evidence, services)}:
+        rows = sum(each.required_contents.rows for each in proven if each.required_contents)
+        parts.append(message("matching rows: {number}", number=rows))
+    if not evidence.store.compares_files and not _copies_without_query(evidence):
+        parts.append(message("Its queries match"))
+    matching_count = count_files(each for each in evidence.files if each.kind == "file" and not is_volatile(each))
+    volatile_count = count_files(filter(is_volatile, evidence.files))
+    is_queried = all(map(evidence.is_queried, evidence.destroyed))
+    if (matching_count and _files_came_from_backup(evidence)) or ((matching_count or volatile_count) and is_queried):
+        parts.append(message("matching files: {number}", number=matching_count))
+    if parts and volatile_count:
+        parts.append(message("changing files, present but not compared: {number}", number=volatile_count))
+    return join_messages(parts)
+
+
+def _database_doubt(evidence: Evidence) -> str:
+    """Return why a listed database is not proven. No other evidence outweighs that."""
+    return next((each.doubt for each in evidence.databases if each.database.is_listed and each.doubt), "")
+
+
+def _other_data_locations(evidence: Evidence) -> list[str]:
+    return sorted({place for original in evidence.destroyed for place in original.elsewhere})
+
+
+def _copies_of(evidence: Evidence, services: set[str]) -> list[NodeCopy]:
+    """Return the destroyed copies, without those that only other services mount, such as a global backup agent."""
+    return [each for each in evidence.destroyed if services.intersection(each.services)] or evidence.destroyed
+
+
+def _copies_without_query(evidence: Evidence) -> list[NodeCopy]:
+    services = {each.service for each in evidence.baseline.data.queries.values() if each.covers(evidence.store)}
+    return [each for each in _copies_of(evidence, services) if not evidence.is_queried(each)]
+
+
+def _only_the_marker_can_tell(evidence: Evidence) -> str:
+    """A marker that is missing or old has counted as damage, unless the user's newest data is back."""
+    has_only_marker = {each.kind for each in evidence.files} == {"marker"}
+    if has_only_marker and not _database_doubt(evidence) and not _other_data_locations(evidence):
+        return message("It held only the drill's marker")
+    return ""
+
+
+def _nothing_can_tell(evidence: Evidence) -> str:
+    if doubt := _database_doubt(evidence):
+        return doubt
+    if not evidence.store.compares_files:
+        machine = _copies_without_query(evidence)[0].machine
+        queries = (each for each in evidence.baseline.data.queries.values() if each.covers(evidence.store))
+        problems = (each.problem for each in queries if each.problem and each.machine == machine)
+        return next(
+            problems, message("Its query gives the same output without the backup. Query what data.seed writes.")
+        )
+    if not evidence.files:
+        return message("It had no files in the baseline")
+    if not _files_came_from_backup(evidence):
+        return message("Its image or application may have recreated the files. List it under data.")
+    if places := _other_data_locations(evidence):
+        return message("It held only the drill's marker, while its service keeps data in {places:,}", places=places)
+    return message("The application keeps changing all its files. Check them with a query.")
+
+
+# The first rule that returns an explanation decides. For listed data that was destroyed, NOT_CHECKED is "not proven".
+ORDER_OF_EVIDENCE: Sequence[tuple[Callable[[Evidence], str], Coverage]] = (
+    (_damage_was_seen, Coverage.LOST),
+    (_was_not_read, Coverage.NOT_CHECKED),
+    (_was_not_destroyed, Coverage.NOT_EXERCISED),
+    (_method_cannot_be_trusted, Coverage.NOT_CHECKED),
+    (_users_data_is_back, Coverage.RESTORED),
+    (_only_the_marker_can_tell, Coverage.RESTORED),
+    (_nothing_can_tell, Coverage.NOT_CHECKED),
+)
+
+
+def weigh(evidence: Evidence) -> tuple[Coverage, str]:
+    """Return a store's result and its explanation. It is RESTORED only if the disaster destroyed all its copies."""
+    if evidence.store.policy == "excluded":
+        return Coverage.EXCLUDED, ""
+    result, why = next((result, why) for rule, result in ORDER_OF_EVIDENCE if (why := rule(evidence)))
+    if result is Coverage.RESTORED and evidence.survivors:
+        restored = message("It was restored on {machines:,}", machines=[each.machine for each in evidence.destroyed])
+        return Coverage.NOT_EXERCISED, join_messages([_describe_survivors(evidence), restored])
+    return result, why
