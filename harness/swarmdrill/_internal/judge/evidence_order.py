@@ -68,7 +68,7 @@ def _damage_was_seen(evidence: Evidence) -> str:
     for checkpoint in evidence.checkpoints:
         for database in compare_databases(checkpoint.baseline, checkpoint.observation, evidence.store):
             losses += [each for each in database.findings() if evidence.includes_warnings or not each.allowed]
-    return join_messages(dict.fromkeys(each.text for each in losses))
+    return join_messages(dict.fromkeys(each.text for each in losses)) if losses else ""
 
 
 def _was_not_read(evidence: Evidence) -> str:
@@ -168,7 +168,7 @@ def _users_data_is_back(evidence: Evidence) -> str:
         parts.append(message("matching files: {number}", number=matching_count))
     if parts and volatile_count:
         parts.append(message("changing files, present but not compared: {number}", number=volatile_count))
-    return join_messages(parts)
+    return join_messages(parts) if parts else ""
 
 
 def _database_doubt(evidence: Evidence) -> str:

@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -66,8 +66,10 @@ def run_backup(
     # `state_before` is out of date if `before_backup` has just run the drill's steps that change its test data.
     if not state_before or context.drill.data.change:
         state_before = _read_state(context)
-    began = time.time()
-    with trace.phase("backup {number}", number=backup_number):
+    # Only a backup that will be restored needs to be watched for copies of running databases.
+    database_watch = context.data_tracker.databases.watching_files(cluster) if download else nullcontext()
+    with database_watch, trace.phase("backup {number}", number=backup_number):
+        began = time.time()
         journal.findings += backup_checks.check_steps(context.procedure.backup(context.roles))
         ended = time.time()
     # Download before waiting for recovery, because tasks take some seconds to restart anyway.
@@ -76,7 +78,8 @@ def run_backup(
     journal.backups.append(backup)
     with trace.phase("wait until the swarm is healthy after backup {number}", number=backup_number):
         observation = _check_swarm(deployment, backup_number, began, is_damaged=is_damaged)
-    context.data_tracker.after_backup()
+    context.data_tracker.require_steady_queries(cluster, observation)
+    context.data_tracker.after_backup(cluster)
     state_after = None
     if observation.leader:
         state_after = observation.state or _read_state(context)

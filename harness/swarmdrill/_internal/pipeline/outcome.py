@@ -9,6 +9,7 @@ from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.events import Looked, LooksBegan
 from swarmdrill._internal.base.serialization import RedactedText
+from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.reasons import DrillVerdict, Reason, Severity
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
 from swarmdrill._internal.pipeline.request.drill_file import CustomName, Disaster, DisasterName
@@ -171,6 +172,7 @@ class DrillOutcome:
     step_errors: Sequence[StepErrors] = ()
     transcript: str = ""
     never_ran: Sequence[RedactedText] = ()
+    databases: Sequence[DatabaseResult] = ()
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

@@ -130,6 +130,7 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     if unsettled_note:  # the swarm was still reacting to the disaster
         context.step_runner.add_remark(unsettled_note)
     expected_data = context.data_tracker.before_restore(context.roles)
+    context.step_runner.remarks += context.data_tracker.notes
     if any(expected_data.destroyed_copies(store) for store in expected_data.stores):  # a store: a volume or bind mount
         # A probe that fails while the data is gone depends on that data, so it can show that the data is back.
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)

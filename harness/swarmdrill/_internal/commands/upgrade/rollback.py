@@ -129,6 +129,8 @@ class RollbackTester:
         context = self._deployment.context
         monitor = context.monitor
         backup = context.journal.backups[-1]
+        context.data_tracker.databases.stop_writers(context.cluster)
+        context.data_tracker.databases.after_backup(context.cluster)  # the application has changed more rows since
         earlier_run_count = len(context.step_runner.runs)  # the step runs after these are the restore's
         # An upgrade leaves the user's objects unchanged, so they cannot prove that a restore happened. The monitor's
         # writes (configs that it keeps creating) can: a restore must undo those that were made after the backup.

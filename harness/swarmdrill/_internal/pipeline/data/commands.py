@@ -8,26 +8,25 @@ initial data, and its `change` steps modify it before each backup.
 import hashlib
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.errors import ConditionNotMet
+from swarmdrill._internal.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message, summarize_error
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.data_model import ANY_SLOT, QueryResult, Store
+from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import hmac_digest
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.swarm.replies import DaemonError
-from swarmdrill._internal.pipeline.data.containers import RunningContainer, running_containers
+from swarmdrill._internal.pipeline.data.containers import RunningContainer, all_containers
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.inventory import matches_any_name, queried_stores
 from swarmdrill._internal.pipeline.execution import servers
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
-from swarmdrill._internal.pipeline.execution.steps import StepRunner, require_steps_succeeded
+from swarmdrill._internal.pipeline.execution.steps import StepRun, StepRunner, require_steps_succeeded
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.request.drill_file import DataStep
 from swarmdrill._internal.pipeline.stacks.resolved import KeyPath
@@ -39,7 +38,7 @@ _BLANK_CHECKSUMS = {hashlib.sha256(each).hexdigest() for each in (b"", b"\n")}
 
 
 class _QueryRun(NamedTuple):
-    key: str  # `data.queries.N`, followed by `@SLOT` (the replica number) or `@MACHINE` if there are several results
+    key: str  # the query's name, followed by `@SLOT` (the replica number) or `@MACHINE` if there are several results
     result: QueryResult
     stderr: str
 
@@ -53,6 +52,31 @@ def run_private_steps(
     declared: DeclaredData, steps: Sequence[DataStep], key_path: KeyPath, roles: MachineRoles, backup_number: int
 ) -> None:
     """Run the data or disaster steps at `key_path` in drill.yaml, unrecorded. Raises UsageProblem if one fails."""
+    for runs in _run_each_step(declared, steps, key_path, roles, backup_number):
+        require_steps_succeeded(runs)
+
+
+def try_change_after_restore(declared: DeclaredData, roles: MachineRoles, backup_number: int) -> list[Reason]:
+    """Run `data.change`, and return a finding if a step fails. Its output stays out of the reports."""
+    finding = partial(Reason, Cause.CHANGE_FAILED, allowed=not declared.data.databases)
+    try:
+        for runs in _run_each_step(declared, declared.data.change, ("data", "change"), roles, backup_number):
+            for run in (each for each in runs if not each.succeeded and not each.step.allow_failure):
+                why = run.result.interruption or message("it exits with code {status}", status=run.result.exit_code)
+                text = message(
+                    "{step} worked before the disaster, but not after the restore: {why}",
+                    step=run.step.name or "",
+                    why=why,
+                )
+                return [finding(text, run.machine, evidence=(text,))]
+    except UsageProblem as problem:  # the step's service has no task
+        return [finding(problem.message, evidence=(problem.message,))]
+    return []
+
+
+def _run_each_step(
+    declared: DeclaredData, steps: Sequence[DataStep], key_path: KeyPath, roles: MachineRoles, backup_number: int
+) -> Iterator[Sequence[StepRun]]:
     variables = {**servers.step_variables(declared.drill.drill), "BACKUP": str(backup_number)}
     phase = str(key_path[1]) if key_path[0] == "data" else "disaster"  # "seed", "change" or "disaster"
     for number, step in enumerate(steps):
@@ -61,7 +85,7 @@ def run_private_steps(
             service = min(declared.resolve_services(step.service))  # the preflight check allows only one match
             if service in declared.stand_in_services:  # it runs a stub in place of its own image
                 continue
-            task = next((each for each in _all_containers(roles.cluster) if each.service == service), None)
+            task = next((each for each in all_containers(roles.cluster) if each.service == service), None)
             if task is None:
                 require_healthy_lab(roles.cluster)  # raises LabBroken if the lab, not the drill, is to blame
                 text = message("{service} has no running task", service=service)
@@ -75,13 +99,13 @@ def run_private_steps(
             runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
         if not all(each.succeeded for each in runs):
             require_healthy_lab(roles.cluster)
-        require_steps_succeeded(runs)
+        yield runs
 
 
 def run_queries(declared: DeclaredData, cluster: Cluster, stores: Collection[Store] = ()) -> dict[str, QueryResult]:
     """Run the queries in the tasks of their services, and return the results by key. Raises LabBroken."""
     indexes = _runnable_query_indexes(declared)
-    running = _all_containers(cluster) if indexes else []
+    running = all_containers(cluster) if indexes else []
     return {run.key: run.result for index in indexes for run in _run_query(declared, index, cluster, stores, running)}
 
 
@@ -105,7 +129,7 @@ def _wait_for_steady_results(
     error_outputs: list[str] = []
 
     def run_twice_and_compare() -> Answer[None]:
-        run_query = partial(_run_query, declared, query_index, cluster, stores, _all_containers(cluster))
+        run_query = partial(_run_query, declared, query_index, cluster, stores, all_containers(cluster))
         first_runs = list(run_query())
         has_output = any(run.result.status == 0 and run.result.digest for run in first_runs)
         second_results = {run.key: run.result for run in run_query()} if has_output else {}
@@ -156,7 +180,7 @@ def _run_query(
     volume_names = declared.stores_for_query(query)
     existing_names = [each.name for each in stores if matches_any_name(each, volume_names)]
     default_store = min(existing_names or volume_names, default="")
-    blank_result = QueryResult(store=default_store, service=service, query=f"data.queries.{index}")  # a template
+    blank_result = QueryResult(store=default_store, service=service, query=declared.data.query_names[index])
     oldest_first = sorted((each for each in running if each.service == service), key=lambda each: each.created_at)
     # Keep the newest container of each place: a slot (replica number) or, for a global service, a machine.
     task_by_place = {each.slot or each.machine: each for each in oldest_first}
@@ -203,11 +227,3 @@ def _exec_query(cluster: Cluster, task: RunningContainer, command: str, blank_re
     digest = "" if checksum in _BLANK_CHECKSUMS else hmac_digest(checksum)
     result = replace(blank_result, machine=task.machine, status=int(exit_code), digest=digest)
     return _QueryRun(result.query, result, stderr)
-
-
-def _all_containers(cluster: Cluster) -> list[RunningContainer]:
-    containers = []
-    for machine in cluster.machines:
-        with suppress(DaemonError):  # a separate check, `check_engines`, reports a failed engine
-            containers += running_containers(machine)
-    return containers

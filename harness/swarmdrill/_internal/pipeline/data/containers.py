@@ -4,11 +4,13 @@ import os
 import re
 import shlex
 from collections import Counter
+from contextlib import suppress
 from dataclasses import dataclass
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Document, ListEndpoint
+from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.observe.engine_state import dockerd_pids
@@ -61,6 +63,14 @@ def running_containers(machine: Machine) -> list[RunningContainer]:
             raise
         return []
     return [_parse_container(machine.name, each) for each in documents]
+
+
+def all_containers(cluster: Cluster) -> list[RunningContainer]:
+    containers = []
+    for machine in cluster.machines:
+        with suppress(DaemonError):  # a separate check, `check_engines`, reports a failed engine
+            containers += running_containers(machine)
+    return containers
 
 
 def _parse_container(machine: str, document: Document) -> RunningContainer:

@@ -161,16 +161,16 @@ class DeclaredData:
             yield self.drill.file.error_at(key_path, text).message
         drill = self.drill.drill
         has_volumes = any(each.kind == "volume" and not each.unsupported_reason for each in self.mounts)
-        if Disaster.VOLUMES_LOST in drill.disasters and not (has_volumes or self._lists_data):
+        if Disaster.VOLUMES_LOST in drill.disasters and not (has_volumes or self.lists_data):
             text = message("volumes-lost needs a local volume, or a bind mount listed under data.")
             yield self.drill.file.error_at(("disasters", drill.disasters.index(Disaster.VOLUMES_LOST)), text).message
 
     def warnings(self) -> Iterator[Message]:
         """Yield the reasons why the drill could pass without having restored any data."""
         disasters = set(self.drill.drill.disaster_names)
-        if self._lists_data and disasters <= _DISASTERS_THAT_SPARE_VOLUMES:
+        if self.lists_data and disasters <= _DISASTERS_THAT_SPARE_VOLUMES:
             yield message("No disaster in this drill destroys a volume. Add volumes-lost or everything-lost.")
-        if not self._lists_data and Disaster.VOLUMES_LOST in disasters:
+        if not self.lists_data and Disaster.VOLUMES_LOST in disasters:
             yield message("A lost volume fails the drill only if data.volumes lists it.")
         listed_stores = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
         for name in sorted(listed_stores - self._mounts_by_name.keys()):  # given as a path in a container
@@ -190,8 +190,8 @@ class DeclaredData:
             )
 
     @property
-    def _lists_data(self) -> bool:
-        return bool(self.data.volumes or self.data.binds or self.data.queries)
+    def lists_data(self) -> bool:
+        return bool(self.data.volumes or self.data.binds or self.data.queries or self.data.databases)
 
     def _store_problems(self) -> Iterator[tuple[KeyPath, Message]]:
         """Yield the key path in drill.yaml and the error for each invalid store entry or ignore pattern."""
@@ -231,10 +231,10 @@ class DeclaredData:
                 yield message("{name} is also under data.exclude. Remove one of the two.", name=entry)
 
     def _service_problems(self) -> Iterator[tuple[KeyPath, Message]]:
-        """Yield the key path and the error for each step or query whose `service` is unknown or ambiguous."""
+        """Yield the key path and the error for each entry whose `service` is unknown or ambiguous."""
         drill = self.drill.drill
         services: dict[KeyPath, str | None] = {}
-        for key in ("seed", "change", "queries"):  # the steps that write and change the test data, and the queries
+        for key in ("seed", "change", "queries", "databases"):
             services |= {("data", key, number): each.service for number, each in enumerate(getattr(self.data, key))}
         for name, steps in drill.custom_disasters.items():
             position = drill.disaster_names.index(CustomName(name))

@@ -11,29 +11,41 @@ import math
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
+from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 from uuid import uuid4
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.data import compare_store, count_files, damage_kind
-from swarmdrill._internal.judge.data_model import ANY_SLOT, DataBaseline, DataState, NodeCopy, QueryResult, Store
+from swarmdrill._internal.judge.data_model import (
+    ANY_SLOT,
+    MARKER_FILE,
+    DataBaseline,
+    DataState,
+    NodeCopy,
+    QueryResult,
+    Store,
+)
+from swarmdrill._internal.judge.databases import check_databases
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.queries import compare_queries, find_counterpart, matches_baseline
+from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.data import commands
+from swarmdrill._internal.pipeline.data import commands, steady_queries
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.inventory import require_listed_stores, take_inventory
 from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare, summarize_manifest
 from swarmdrill._internal.pipeline.data.nodes import Scan, Scanner, describe_originals
+from swarmdrill._internal.pipeline.databases.tracker import DatabaseTracker
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.drill_file import CustomName
 
 _Place = tuple[str, str]  # identifies a copy: (store name, machine name)
-_LAST_BACKUP_NUMBER = 2  # the disaster follows the second backup
+_DISASTER_BACKUP_NUMBER = 2  # the value of BACKUP in the steps of a custom disaster
 
 
 class DataTracker:
@@ -46,7 +58,11 @@ class DataTracker:
     def __init__(self, declared: DeclaredData, directory: Path) -> None:
         self.baseline = DataBaseline()
         self.lost_images = frozenset[str]()  # set by a disaster that destroys images
+        self.databases = DatabaseTracker(declared, directory.with_name("databases"))
+        self.notes: list[Message] = []  # set by `before_restore`
         self._declared = declared
+        self._changed_for_backup: int | None = None  # the backup for which `change_after_restore` has run the steps
+        self._damaged_databases: set[_Place] = set()
         self._scanner = Scanner((), (), declared.data.ignore, directory)  # `start` adds the stores and services
         self._original_manifests: dict[_Place, ReferenceManifests] = {}  # each original's file lists, to compare with
         self._latest_scans: Mapping[_Place, Scan] = {}
@@ -63,6 +79,9 @@ class DataTracker:
         if data.queries and (data.seed or data.change):
             with _private_read_step():
                 self._unseeded_results = commands.run_queries(self._declared, roles.cluster)
+        if data.seed and self._declared.lists_data:
+            with _private_read_step():
+                self.databases.before_seed(roles.cluster)
         commands.run_steps(self._declared, "seed", roles, backup_number=0)
 
     def start(self, cluster: Cluster, observation: Observation) -> None:
@@ -71,13 +90,19 @@ class DataTracker:
         with trace.hiding_command_output():
             self.baseline = take_inventory(observation.state, self._declared, cluster)
         require_listed_stores(self.baseline.stores, self._declared)
+        with trace.hiding_command_output():
+            stores = self.databases.start(cluster, self.baseline.stores)
+        ignores_marker = any(fnmatchcase(MARKER_FILE, each.strip("/")) for each in self._declared.data.ignore)
+        self.baseline = replace(self.baseline, stores=stores, ignores_marker=ignores_marker)
         # Only long-running services count as users of a store: a short-lived task may run on any node at any time.
         services = observation.services or {}
         long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
         # A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
         checked_stores = [each for each in self.baseline.stores if each.compares_files or each.policy == "query"]
-        self._scanner = replace(self._scanner, stores=checked_stores, services=long_running)
-        self._has_data_to_check = bool(checked_stores or self._declared.data.queries)
+        self._scanner = replace(
+            self._scanner, stores=checked_stores, services=long_running, database_files=self.databases.own_files
+        )
+        self._has_data_to_check = bool(checked_stores or self._declared.data.queries or self._declared.data.databases)
 
     def fork(self, expected_from: "DataTracker | None" = None) -> "DataTracker":
         """Return an independent tracker, so that an earlier backup can be restored after later ones were made.
@@ -89,6 +114,7 @@ class DataTracker:
         directory.mkdir(mode=0o700)
         forked = copying.copy(self)
         forked.baseline = source.baseline
+        forked.databases = source.databases.fork()
         forked._scanner = replace(self._scanner, manifest_directory=directory)
         manifests = source._original_manifests  # hard-linked, because a scan deletes outdated manifests
         forked._original_manifests = {place: each.linked_into(directory) for place, each in manifests.items()}
@@ -102,7 +128,8 @@ class DataTracker:
 
     def before_backup(self, roles: MachineRoles, backup_number: int, *, is_healthy: bool) -> None:
         """Add a marker file to each original, and record its files and, if the swarm `is_healthy`, the queries."""
-        if is_healthy:  # the `data.change` steps make each backup's data differ from the previous one's
+        # The `data.change` steps make each backup's data differ from the previous one's.
+        if is_healthy and backup_number != self._changed_for_backup:
             commands.run_steps(self._declared, "change", roles, backup_number)
         if not self._has_data_to_check:
             return
@@ -110,8 +137,11 @@ class DataTracker:
             if is_healthy:
                 queries = commands.record_baseline_queries(self._declared, roles.cluster, self.baseline.stores)
                 self.baseline = replace(self.baseline, queries=queries, earlier=self.baseline.queries)
+                if self.databases.start_writers(roles.cluster):
+                    steady_queries.require_unaffected_by_writer(self._declared, roles.cluster, self.baseline)
             scans = self._mark_and_scan_originals(roles.cluster)
             originals = describe_originals(list(scans.values()), self._scanner, roles.cluster)
+            self.databases.before_backup(roles.cluster, is_healthy=is_healthy)
         # The manifest from the previous backup shows later whether a restore brought back outdated files.
         previous = {place: each.before_last_backup for place, each in self._original_manifests.items()}
         self._original_manifests = {
@@ -119,7 +149,7 @@ class DataTracker:
             for place, (_store, scan) in scans.items()
             if scan.manifest
         }
-        self.baseline = replace(self.baseline, originals=originals)
+        self.baseline = replace(self.baseline, originals=originals, databases=self.databases.describe())
 
     def _mark_and_scan_originals(self, cluster: Cluster) -> dict[_Place, tuple[Store, Scan]]:
         """Add the markers, and return each original's store and scan."""
@@ -130,11 +160,27 @@ class DataTracker:
             self._scan(cluster, also_mark=unmounted)
         return {place: (stores[place], self._latest_scans[place]) for place in stores if place in self._latest_scans}
 
-    def after_backup(self) -> None:
+    def require_steady_queries(self, cluster: Cluster, after_backup: Observation) -> None:
+        """Raise UsageProblem if a query differs after a backup only because the application keeps writing."""
+        if after_backup.data:
+            with trace.hiding_command_output():
+                steady_queries.require_steady(self._declared, cluster, self.baseline, after_backup.data.queries)
+
+    def after_backup(self, cluster: Cluster | None = None) -> None:
         """Keep each original's latest manifest, to recognise the files that changed after the baseline was taken."""
         for original in self.baseline.originals:
             if self._is_same_volume(original):
                 self._add_later_manifest((original.store, original.machine))
+        if cluster and self.baseline.databases:
+            with _private_read_step():
+                self.databases.after_backup(cluster)
+            self.baseline = replace(self.baseline, databases=self.databases.describe())
+
+    def change_after_restore(self, roles: MachineRoles, next_backup_number: int) -> list[Reason]:
+        """Run `data.change` for the next backup, which shows that the restored system accepts writes."""
+        self._changed_for_backup = next_backup_number
+        self._wiped_places, self._has_run_custom_disaster = set(), False
+        return commands.try_change_after_restore(self._declared, roles, next_backup_number)
 
     def wipe(self, cluster: Cluster) -> None:
         """Empty every local volume, and the bind mounts listed under `data:`. Raises LabBroken."""
@@ -155,7 +201,9 @@ class DataTracker:
         self.after_backup()  # keeps the manifests of this scan, the last one of the intact data
         self._has_run_custom_disaster = True
         key_path = "disasters", drill.disaster_names.index(CustomName(name))  # its place in drill.yaml, for errors
-        commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, roles, _LAST_BACKUP_NUMBER)
+        commands.run_private_steps(
+            self._declared, drill.custom_disasters[name], key_path, roles, _DISASTER_BACKUP_NUMBER
+        )
 
     def listed_paths(self) -> list[str]:
         """Return the paths of the stores listed under `data:`. On a new machine, only the restore may fill them."""
@@ -168,6 +216,12 @@ class DataTracker:
             with _private_read_step():
                 self._scan(roles.cluster)
                 results = commands.run_queries(self._declared, roles.cluster, self.baseline.stores)
+                new_names = {old: new for new, (old, _address) in roles.predecessors.items()}
+                damaged = self.databases.before_restore(
+                    roles.cluster, new_names, assess_damage=self._has_run_custom_disaster
+                )
+            self._damaged_databases = {(store, each.machine) for each in damaged for store in each.stores or ("",)}
+            self.baseline = replace(self.baseline, databases=self.databases.describe())
         scans = self._latest_scans.values()
         self._containers_before_restore = frozenset(id_ for scan in scans for id_ in scan.owner_ids)
         # Pair each baseline query with its current result, even if its task has moved to a replacement machine.
@@ -184,12 +238,36 @@ class DataTracker:
             if survivors:
                 surviving_machines[store.name] = tuple(each.machine for each in survivors)
         assessed = replace(self.baseline, survived=surviving_machines, lost_images=tuple(sorted(self.lost_images)))
-        self.is_damaged = any(assessed.destroyed_copies(store) for store in assessed.stores) or bool(changed_queries)
+        self.is_damaged = any(map(assessed.destroyed_copies, assessed.stores)) or bool(
+            changed_queries or self._damaged_databases
+        )
         queries = {
             key: replace(old, trivial=_is_trivial_query(key, current[key], assessed, self._unseeded_results))
             for key, old in assessed.queries.items()
         }
+        recovered = [key for key in queries if queries[key].trivial and self._is_recovered_by_stack(key, assessed)]
+        queries |= {key: replace(queries[key], trivial=False) for key in recovered}
+        services = sorted({queries[key].service for key in recovered})
+        self.notes = [
+            message("{service} recovered its data before the restore began", service=each) for each in services
+        ]
         return replace(assessed, queries=queries)
+
+    def _is_recovered_by_stack(self, query_key: str, data: DataBaseline) -> bool:
+        """Whether a query that matches before the restore reads seeded data, which only a backup can have kept."""
+        if self._has_run_custom_disaster or _is_trivial_query(query_key, None, data, self._unseeded_results):
+            return False
+        keep = self._declared.drill.drill.keep
+        writable = {each.name for each in self._declared.mounts if not each.read_only}
+
+        def may_have_kept_it(store: Store) -> bool:
+            holds_backups = any(PurePosixPath(store.path).is_relative_to(path) for path in keep)
+            holds_no_data = store.kind == "bind" and (store.name not in writable or bool(store.unsupported))
+            is_wiped = any(name == store.name for name, _ in self._wiped_places)
+            is_destroyed = bool(data.destroyed_copies(store)) and store.name not in (data.survived or {})
+            return not (holds_backups or holds_no_data or is_wiped or is_destroyed)
+
+        return not any(map(may_have_kept_it, data.stores))
 
     def _assess_survival(
         self, store: Store, original: NodeCopy, roles: MachineRoles, changed_queries: Collection[QueryResult]
@@ -204,22 +282,29 @@ class DataTracker:
         if store.is_anonymous and not self._is_same_volume(original):  # it vanished with its task
             return False
         if current_machine in roles.replacement_names or place in self._wiped_places:  # the disaster destroyed the copy
+            if place in self._original_manifests:
+                self._original_manifests[place] = replace(self._original_manifests[place], was_emptied=True)
             return self._is_supplied_by_lab(store, original.machine, current_machine)
         if self._has_run_custom_disaster and self._is_copy_damaged(store, original.machine, changed_queries):
             if place in self._original_manifests:  # remember what the damaged copy looked like
                 manifest = self._latest_scans[place].manifest
-                self._original_manifests[place] = replace(self._original_manifests[place], after_damage=manifest)
+                is_empty = manifest is not None and not summarize_manifest(manifest).file_count
+                self._original_manifests[place] = replace(
+                    self._original_manifests[place], after_damage=manifest, was_emptied=is_empty
+                )
             return False
         self._add_later_manifest(place)
         return True
 
     def _is_copy_damaged(self, store: Store, machine: str, changed_queries: Collection[QueryResult]) -> bool:
-        """Whether a custom disaster changed the copy's files, or the output of a query that may read it."""
+        """Whether a custom disaster changed the copy's files or database, or the output of a query that may read it."""
         # `compare` excuses writes after `tasks_created_at` as the application's. With infinity, none is excused.
         scan = replace(self._latest_scans[store.name, machine], tasks_created_at=math.inf)
         file_groups = self._compare_copy(scan).files.get(machine, ())  # files that were changing anyway are excused
         has_changed_query = any(_may_read_copy(query, store, machine) for query in changed_queries)
-        return has_changed_query or any(map(damage_kind, file_groups))
+        return (
+            has_changed_query or (store.name, machine) in self._damaged_databases or any(map(damage_kind, file_groups))
+        )
 
     def create_reader(self, cluster: Cluster) -> Callable[[Observation], DataState]:
         """Return the function that reads the data while the drill waits for the swarm to recover."""
@@ -236,6 +321,9 @@ class DataTracker:
             current = replace(observation, data=state)
             results = [each for store in self._scanner.stores for each in compare_store(store, baseline, current)]
             results += compare_queries(None, baseline, current)
+            results += check_databases(
+                baseline if self.databases.is_restored else Baseline(observation, data=self.baseline), current
+            )
             undamaged_cache.clear()
             # The checks yield only failures and `NotChecked` notes. Optional notes alone mean that there is no damage.
             if all(isinstance(each, NotChecked) and not each.required for each in results):
@@ -251,7 +339,8 @@ class DataTracker:
         with _private_read_step():
             self._scan(cluster)
             copies = tuple(self._compare_copy(each) for each in self._latest_scans.values())
-            return DataState(copies, commands.run_queries(self._declared, cluster, self.baseline.stores))
+            queries = commands.run_queries(self._declared, cluster, self.baseline.stores)
+            return DataState(copies, queries, self.databases.read(cluster))
 
     def _scan(self, cluster: Cluster, also_mark: Collection[_Place] | None = None) -> None:
         """List each copy's files into `_latest_scans`, after deleting manifests that no comparison needs.

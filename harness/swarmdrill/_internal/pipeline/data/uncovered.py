@@ -110,7 +110,9 @@ def _covered_names(declared: DeclaredData, mounts: Collection[Mount], excluded: 
         if query.volume is None:  # it covers every mount of its service that is not excluded
             services = declared.resolve_services(query.service)
             names |= {each.name for each in mounts if each.service in services and each.name not in excluded}
-    return names
+    # Only a lab shows which mount holds a database. The coverage table has a row for each of the others.
+    services = {name for each in declared.data.databases for name in declared.resolve_services(each.service)}
+    return names | {each.name for each in mounts if each.service in services and not each.read_only} - {*excluded}
 
 
 def _image_volumes(declared: DeclaredData, images: ImageSources) -> Iterator[Mount]:

@@ -211,6 +211,7 @@ class BackupRunner:
             if injection.effect:
                 trace.observe(message("the fault"), injection.effect)
             steps = self._run_steps(injection.node_down)
+        self._context.data_tracker.databases.excuse_crash(injection.stopped_services)
         # A procedure cannot clean up after SIGKILL, so the swarm is then judged only after the next backup.
         is_killed = fault is Fault.KILLED and not injection.miss_reason
         if is_killed:
@@ -223,7 +224,8 @@ class BackupRunner:
         previous_listing = self._listing
         started_at = time.time()
         watcher = watching(self._deployment, self._destinations) if self.needs_triggers else nullcontext(Activity())
-        with trace.phase("backup without a fault"), watcher as activity:
+        database_watch = self._context.data_tracker.databases.watching_files(self._context.cluster)
+        with database_watch, trace.phase("backup without a fault"), watcher as activity:
             steps = self._run_steps()
         backup = self._observe_backup(steps, started_at)
         if not assess_backup(backup).problems:
@@ -253,8 +255,9 @@ class BackupRunner:
         if checks_swarm:
             with trace.phase("wait until the swarm runs after the backup"):
                 swarm = check_running(self._deployment, since)
+            self._context.data_tracker.require_steady_queries(self._context.cluster, swarm.observation)
             if not swarm.assess().problems:
-                self._context.data_tracker.after_backup()
+                self._context.data_tracker.after_backup(self._context.cluster)
         if self._destinations.unknown_files_reason:  # the lab cannot see the backup's files
             return BackupObservation(steps, swarm=swarm)
         is_unchanged = bool(self.good_backups) and self._listing == self.good_backups[-1].files.listing

@@ -75,6 +75,7 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
     if not candidates:
         raise NotApplicable(message("Stopping the service would lose the data in its anonymous volume"))
     queried = {each.service for each in data.queries.values()}
+    queried |= {each.service for each in data.databases.values() if each.is_listed}
     service = next((each for each in candidates if each in queried), candidates[0])
     return [partial(_service_down, deployment, operator, service)]
 

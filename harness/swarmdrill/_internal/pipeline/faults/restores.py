@@ -65,7 +65,7 @@ _Expectations = Mapping[Generation, _Expectation]
 def choose_disaster(request: DrillRequest) -> DisasterName:
     """Choose the disaster that precedes each restore: of those requested, the one that destroys the most."""
     drill = request.drill.drill
-    has_data = drill.data.volumes or drill.data.binds or drill.data.queries
+    has_data = drill.data.volumes or drill.data.binds or drill.data.queries or drill.data.databases
     partial_losses = (*_DATA_LOSSES, *_STATE_LOSSES) if has_data else (*_STATE_LOSSES, *_DATA_LOSSES)  # worst first
     most_severe_first = (Disaster.EVERYTHING_LOST, *partial_losses, *_MINOR_LOSSES)
     requested = request.disasters or drill.disaster_names  # a custom disaster's name is not a `Disaster`
@@ -147,6 +147,7 @@ class RestoreRunner:
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
         """Cause the disaster, and return a tracker that knows which data it destroyed."""
         context = self._context
+        live.data.databases.stop_writers(context.cluster)
         damaged_tracker = live.data.fork()  # an independent copy
         earlier_renames = context.roles.predecessors  # each replacement machine's former name and address
         if current_leader(context.cluster):  # without a leader, keep the old roles: replacing machines needs none

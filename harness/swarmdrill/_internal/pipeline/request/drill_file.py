@@ -5,6 +5,7 @@ A drill deploys the stacks, takes two backups, causes a disaster, and runs the r
 """
 
 import re
+from collections import Counter
 from collections.abc import Iterator
 from enum import StrEnum
 from functools import reduce
@@ -21,6 +22,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.isolation import Destination
 from swarmdrill._internal.pipeline.request import fields
+from swarmdrill._internal.pipeline.request.databases import ListedDatabase
 from swarmdrill._internal.pipeline.request.faults import Faults
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, with_pattern_description
 from swarmdrill._internal.pipeline.request.servers import S3Server, Servers, SftpServer
@@ -340,6 +342,8 @@ class Query(_Section):
     """The least number that it may print for a real backup. `certify` ignores this."""
     max_age: fields.Duration | None = None
     """The greatest age of the time that it prints for a real backup. `certify` ignores this."""
+    name: str | None = Field(default=None, min_length=1)
+    """Shown in reports instead of its position."""
 
     @model_validator(mode="after")
     def _has_one_expectation(self) -> "Query":
@@ -389,15 +393,29 @@ class Data(_Section):
 
     volumes: list[fields.Text] = []
     binds: list[fields.Text] = []
+    databases: list[ListedDatabase] = []
+    """The services whose databases are written to and checked."""
     queries: list[Query] = []
     seed: list[DataStep] = []
     """Steps that run once, after the deployment."""
     change: list[DataStep] = []
-    """Steps that run before each backup, with its number in BACKUP."""
+    """Steps that run before each backup, with its number in BACKUP, and once more after the restore."""
     exclude: list[fields.Text] = []
     """Volumes, bind mounts and images that need no backup."""
     ignore: list[fields.FilePattern] = []
     """Patterns of files that are not compared."""
+
+    @property
+    def query_names(self) -> list[str]:
+        return [each.name or f"data.queries.{number}" for number, each in enumerate(self.queries)]
+
+    @model_validator(mode="after")
+    def _has_no_duplicates(self) -> "Data":
+        databases = [f"{each.service} {each.sqlite or ''}".strip() for each in self.databases]
+        for key, names in (("queries", self.query_names), ("databases", databases)):
+            if repeated := [name for name, number in Counter(names).items() if number > 1]:
+                raise ValueError(f"{key} has a duplicate entry: {repeated[0]}")
+        return self
 
 
 class JudgeSection(_Section):
@@ -464,6 +482,8 @@ class Drill(_Section):
     """The faults to cause during a backup, in one more lab: `all`, or a list."""
     trials: int = Field(default=1, ge=1, le=1000)
     """The number of trials per disaster, as with `certify --trials`."""
+    rounds: int = Field(default=1, ge=1, le=10)
+    """How often a trial goes through backup, disaster and restore. Each further round starts on the restored swarm."""
 
     @model_validator(mode="before")
     @classmethod
@@ -498,6 +518,12 @@ class Drill(_Section):
     def _requires_probes_for_outage_target(self) -> "Drill":
         if self.targets.service_outage is not None and not self.probes:
             raise ValueError("the target service_outage needs probes")
+        return self
+
+    @model_validator(mode="after")
+    def _renames_machines_once(self) -> "Drill":
+        if self.rounds > 1 and Disaster.NEW_MACHINES in self.disasters:
+            raise ValueError("new-machines cannot be repeated; use all-managers-lost, or remove rounds")
         return self
 
     @property

@@ -1,0 +1,74 @@
+"""Summarize each listed database for a report."""
+
+from collections.abc import Iterator, Sequence
+
+from pydantic import ConfigDict
+from pydantic.dataclasses import dataclass
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.serialization import RedactedText
+from swarmdrill._internal.judge.database_writes import complete_writes, has_writer_tables, to_numbers
+from swarmdrill._internal.judge.databases import compare_databases
+from swarmdrill._internal.judge.recording import Checkpoint
+
+
+@dataclass(frozen=True, config=ConfigDict(extra="forbid", use_attribute_docstrings=True))
+class DatabaseResult:
+    """One copy of a database after the restore. Times are in seconds. What was not measured is null."""
+
+    name: RedactedText
+    machine: str
+    engine: str
+    rows: int | None = None
+    """The rows or keys that were compared."""
+    writes: int | None = None
+    """The writes that were acknowledged before the last backup began."""
+    writes_restored: int | None = None
+    recovery_point: float | None = None
+    """From the newest restored write to the disaster."""
+    lag: float | None = None
+    """From the newest restored write to the start of the last backup; 0 if that write is newer."""
+    writes_blocked: float | None = None
+    """The longest time without an acknowledged write during a backup."""
+
+    def describe(self) -> Message:
+        parts = [] if self.rows is None else [message("rows compared: {number}", number=self.rows)]
+        if self.writes_restored is not None:
+            parts.append(message("writes restored: {number} of {all}", number=self.writes_restored, all=self.writes))
+        if self.recovery_point is not None:
+            parts.append(message("recovery point: {seconds:.1f} s", seconds=self.recovery_point))
+        if self.writes_blocked is not None:
+            parts.append(message("writes blocked: {seconds:.1f} s", seconds=self.writes_blocked))
+        return message("database {name} ({parts:,})", name=self.name, parts=parts or [message("not checked")])
+
+
+def summarize_databases(checkpoints: Sequence[Checkpoint]) -> Iterator[DatabaseResult]:
+    for checkpoint in checkpoints[-1:]:
+        for each in compare_databases(checkpoint.baseline, checkpoint.observation):
+            database, state, contents = each.database, each.state, each.required_contents
+            if not database.is_listed or not each.is_restored:
+                continue
+            writes = to_numbers(database.writes.last_backup) if database.writes else set()
+            yield DatabaseResult(
+                database.name,
+                database.machine,
+                database.engine,
+                rows=contents.rows if contents else None,
+                writes=len(writes) or None,
+                writes_restored=len(writes & complete_writes(state)) if writes and has_writer_tables(state) else None,
+                recovery_point=state.recovery_point,
+                lag=state.lag,
+                writes_blocked=database.writes.longest_wait if database.writes else None,
+            )
+
+
+def list_accepted_copies(checkpoints: Sequence[Checkpoint]) -> Iterator[Message]:
+    """Yield an assumption for each copy of a running database's files that drill.yaml declares safe."""
+    for checkpoint in checkpoints[-1:]:
+        for each in checkpoint.baseline.data.databases.values():
+            if each.copied_by and each.accepted_copy:
+                yield message(
+                    "assumes that the files of {name} are copied safely: {method}",
+                    name=str(each),
+                    method=each.accepted_copy,
+                )

@@ -1,0 +1,139 @@
+"""Find the databases in the running tasks, and the volumes and bind mounts (stores) that hold their files."""
+
+import os
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+from pathlib import PurePosixPath
+
+from swarmdrill._internal.judge.data_model import Store
+from swarmdrill._internal.judge.recording import hmac_digest
+from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.pipeline.data.containers import ContainerMount, RunningContainer
+from swarmdrill._internal.pipeline.data.declared import DeclaredData, why_bind_unsupported
+from swarmdrill._internal.pipeline.databases import remote
+from swarmdrill._internal.pipeline.databases.agent import protocol
+from swarmdrill._internal.pipeline.request.databases import DatabaseAccount, DatabaseEntry
+
+_MAX_UNLISTED_FILES = 5  # SQLite files per task; some applications keep one for each of their users
+
+
+@dataclass(frozen=True)
+class FoundDatabase:
+    """A database in one task. `entry_index` is its place in `data.databases`; None if it is not listed there."""
+
+    task: RunningContainer
+    engine: str
+    sqlite: str
+    entry: DatabaseEntry
+    entry_index: int | None
+
+    @property
+    def is_listed(self) -> bool:
+        return self.entry_index is not None
+
+    @property
+    def name(self) -> str:
+        """Its name in reports, which have no file names from a volume but those in drill.yaml."""
+        return f"{self.task.service}:{self.entry.sqlite}" if self.entry.sqlite else self.task.service
+
+    @property
+    def key(self) -> str:
+        return f"{self.task.service}@{self.task.slot or self.task.machine} {hmac_digest(self.sqlite) if self.sqlite else self.engine}"
+
+    def target(self, container: str, choices: dict[str, str]) -> protocol.Target:
+        def account(each: DatabaseAccount) -> protocol.Account:
+            return protocol.Account(each.user, each.password, each.password_file or "")
+
+        return protocol.Target(
+            container,
+            self.engine,
+            sqlite=self.sqlite,
+            database=self.entry.database,
+            application=account(self.entry.application),
+            admin=account(self.entry.admin),
+            ignore=self.entry.ignore,
+            choices=choices,
+        )
+
+
+def service_of(entry: DatabaseEntry, declared: DeclaredData) -> str:
+    return min(declared.resolve_services(entry.service))  # the preflight check allows only one match
+
+
+def find_databases(
+    declared: DeclaredData, cluster: Cluster, running: Sequence[RunningContainer]
+) -> list[FoundDatabase]:
+    """Return the listed databases, and then the others in services whose data is listed or queried."""
+    entries = [(service_of(each, declared), index, each) for index, each in enumerate(declared.data.databases)]
+    listed_services = {service for service, _, _ in entries}
+    services = (listed_services | _services_with_listed_data(declared)) - declared.stand_in_services
+    tasks = sorted((each for each in running if each.service in services), key=lambda each: (each.service, each.slot))
+    detected = _detect(cluster, tasks, listed_services)
+    found: list[FoundDatabase] = []
+    for service, index, entry in entries:
+        for task in (each for each in tasks if each.service == service):
+            in_task = [each for each in detected if each.container == task.id]
+            servers = [each for each in in_task if not each.sqlite]
+            chosen = [protocol.Detected(task.id, "sqlite", entry.sqlite)] if entry.sqlite else servers or in_task
+            found += [FoundDatabase(task, each.engine, each.sqlite, entry, index) for each in chosen]
+    for task in (each for each in tasks if each.service not in listed_services):
+        entry = DatabaseEntry(service=task.service, writer=False)
+        in_task = [each for each in detected if each.container == task.id][:_MAX_UNLISTED_FILES]
+        found += [FoundDatabase(task, each.engine, each.sqlite, entry, None) for each in in_task]
+    distinct: dict[tuple[str, str], FoundDatabase] = {}
+    for each in found:
+        distinct.setdefault((each.task.machine, _location(each)), each)
+    return list(distinct.values())
+
+
+def _services_with_listed_data(declared: DeclaredData) -> set[str]:
+    stores = declared.resolve_stores(*declared.data.volumes, *declared.data.binds)
+    stores = stores.union(*map(declared.stores_for_query, declared.data.queries))
+    mounting = {each.service for each in declared.mounts if each.name in stores and not each.read_only}
+    return mounting.union(*(declared.resolve_services(each.service) for each in declared.data.queries))
+
+
+def _detect(cluster: Cluster, tasks: Sequence[RunningContainer], listed_services: set[str]) -> list[protocol.Detected]:
+    def data_directories(task: RunningContainer) -> list[str]:
+        writable = (each for each in task.mounts if each.writable)
+        return [each.target for each in writable if each.kind != "bind" or not why_bind_unsupported(each.source)]
+
+    detected = []
+    for name in sorted({each.machine for each in tasks}):
+        on_node = [each for each in tasks if each.machine == name]
+        try:
+            request = protocol.DetectRequest({each.id: data_directories(each) for each in on_node})
+            detected += remote.detect(cluster.machine(name), request)
+        except remote.AGENT_FAILURES:
+            # A drill that lists no database still has all the checks that it asked for.
+            if any(each.service in listed_services for each in on_node):
+                raise
+    return detected
+
+
+def _location(database: FoundDatabase) -> str:
+    """Return a name that is the same for all tasks of a node that share a SQLite file."""
+    if database.sqlite and (mount := mount_holding(database.task, database.sqlite)):
+        return f"{mount.source}/{os.path.relpath(database.sqlite, mount.target)}"
+    return database.key
+
+
+def mount_holding(task: RunningContainer, path: str) -> ContainerMount | None:
+    """Return the innermost mount that has this path of the container."""
+    enclosing = (each for each in task.mounts if PurePosixPath(path).is_relative_to(each.target))
+    return max(enclosing, key=lambda each: len(each.target), default=None)
+
+
+def locate_files(task: RunningContainer, patterns: Sequence[str], stores: Collection[Store]) -> dict[str, list[str]]:
+    """Turn patterns of paths in a container into patterns within its stores, by store name."""
+
+    def within(mount: ContainerMount) -> Iterator[str]:
+        for pattern in patterns:
+            if mount_holding(task, pattern) == mount:
+                yield pattern.removeprefix(mount.target).lstrip("/")
+            elif fnmatchcase(mount.target, pattern):  # such as a volume for the log, inside the data directory
+                yield "*"
+
+    mounts = {store.name: mount for store in stores if (mount := task.mount_of(store)) and mount.writable}
+    return {name: found for name, mount in mounts.items() if (found := list(within(mount)))}

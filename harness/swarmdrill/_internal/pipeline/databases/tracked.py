@@ -1,0 +1,168 @@
+"""Follow one copy of a database from its deployment through the backups to the restore."""
+
+import math
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from uuid import uuid4
+
+from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.judge.database_contents import list_damage
+from swarmdrill._internal.judge.database_model import Database, DatabaseState
+from swarmdrill._internal.judge.database_writes import complete_writes, find_live_losses
+from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.pipeline.data.containers import RunningContainer
+from swarmdrill._internal.pipeline.databases import remote
+from swarmdrill._internal.pipeline.databases.agent.protocol import CopyReport, Reading, ReadRequest, WriteRequest
+from swarmdrill._internal.pipeline.databases.comparison import History, compare_contents
+from swarmdrill._internal.pipeline.databases.discovery import FoundDatabase
+from swarmdrill._internal.pipeline.databases.snapshots import Snapshot
+from swarmdrill._internal.pipeline.databases.writer import Writer
+
+
+@dataclass
+class TrackedDatabase:
+    """A database and its history. A shallow copy is independent, apart from the `writer`."""
+
+    found: FoundDatabase
+    directory: Path  # for the snapshots' files
+    machine: str
+    first: Reading = field(default_factory=Reading)  # before any backup
+    source: str = ""  # the named volume or bind mount that holds it
+    stores: tuple[str, ...] = ()
+    history: History = History()  # noqa: RUF009  (it is frozen)
+    problem: str = ""  # why it has no snapshot of the last backup
+    writer: Writer | None = None
+    backup_times: tuple[float, float] = (-math.inf, -math.inf)  # the previous and the last, by the writer's clock
+    copy_report: CopyReport = field(default_factory=CopyReport)
+    was_crashed_by_lab: bool = False
+
+    def find_task(self, running: Sequence[RunningContainer], new_names: Mapping[str, str]) -> RunningContainer | None:
+        """Return the task that mounts this copy on its node, or else the task in its slot."""
+        original, machine = self.found.task, new_names.get(self.machine, self.machine)
+        tasks = [each for each in running if each.service == original.service]
+        on_node = [each for each in tasks if each.machine == machine]
+        with_data = [each for each in on_node if any(mount.source == self.source for mount in each.mounts)]
+        in_slot = [each for each in tasks if each.slot == original.slot] if original.slot else on_node
+        return max(with_data or in_slot, key=lambda each: each.created_at, default=None)
+
+    def read(self, cluster: Cluster, task: RunningContainer, **parts: bool) -> Snapshot:
+        """Read the `parts` of a `ReadRequest`."""
+        request = ReadRequest(self.found.target(task.id, self.first.choices), **parts)
+        rows_file = self.directory / uuid4().hex
+        return Snapshot(remote.read(cluster.machine(task.machine), request, rows_file), rows_file, task.id, time.time())
+
+    @property
+    def may_write(self) -> bool:
+        return self.found.entry.writer and not self.first.replica
+
+    @property
+    def running_writer(self) -> Writer | None:
+        return self.writer if self.writer and not self.writer.is_stopped else None
+
+    def start_writer(self, cluster: Cluster, task: RunningContainer) -> None:
+        request = WriteRequest(self.found.target(task.id, self.first.choices), task.service, self.source, task.slot, 0)
+        self.writer = Writer(cluster.machine(task.machine), request)
+
+    def collect_writes(self, cluster: Cluster, *, stop: bool = False) -> bool:
+        """Fetch the writer's new acknowledgements, and return whether there were any."""
+        writer = self.running_writer
+        return writer is not None and writer.collect(cluster.machine(writer.machine_name), stop=stop)
+
+    def describe(self) -> Database:
+        """Return what the checks expect of a restore of the last backup."""
+        entry, history, report = self.found.entry, self.history, self.copy_report
+        starts = [each.taken_at for each in (*history.previous_backup[:1], *history.last_backup[:1])] or [0.0]
+        database = Database(
+            name=self.found.name,
+            service=self.found.task.service,
+            machine=self.machine,
+            engine=self.found.engine,
+            stores=self.stores,
+            is_listed=self.found.is_listed,
+            has_server=not self.found.sqlite,
+            problem=self.problem,
+            max_lag=entry.max_lag,
+            persistence_lag=self.first.lag,
+            backup_interval=round(starts[-1] - starts[0], 1),
+            copied_by=report.copied_by if report.written or self.writer else "",
+            accepted_copy=entry.accept_copy or "",
+            unwatched=report.skipped,
+        )
+        if self.writer and not self.writer.refusal:
+            previous, last = self.backup_times
+            writes = self.writer.expect(last, previous, database.permitted_lag, are_atomic=self.first.transactions)
+            return replace(database, writes=writes)
+        return replace(database, no_writer=self._explain_missing_writer())
+
+    def _explain_missing_writer(self) -> str:
+        if self.writer:
+            return message("The writer could not start: {why}", why=self.writer.refusal)
+        if not self.found.is_listed:
+            return message("Add its service to data.databases to test it under writes")
+        return message("It is a read-only replica") if self.first.replica else message("The writer is turned off")
+
+    def read_live_state(self, cluster: Cluster, task: RunningContainer) -> DatabaseState:
+        """Read what shows whether a backup or an upgrade has harmed the live database."""
+        self.collect_writes(cluster)  # before the reading, which must then have every one
+        writer, backup = self.running_writer, self.history.last_backup[0]
+        has_restarted = task.id != backup.container
+        snapshot = self.read(
+            cluster, task, contents=not writer, counts_only=True, integrity=has_restarted, try_write=self.may_write
+        )
+        snapshot.rows_file.unlink(missing_ok=True)
+        state = self._to_state(snapshot.reading, task)
+        if not writer:
+            return replace(state, is_emptied=bool(backup.tables) and not snapshot.tables)
+        if self.was_crashed_by_lab and not state.problem:
+            self.was_crashed_by_lab = False
+            writer.keep_only(complete_writes(state))
+        return replace(state, acknowledged=writer.acknowledged())
+
+    def read_restored_state(self, cluster: Cluster, task: RunningContainer) -> DatabaseState:
+        is_listed = self.found.is_listed
+        snapshot = self.read(
+            cluster, task, contents=True, integrity=True, try_login=is_listed, try_write=self.may_write
+        )
+        state = self._to_state(snapshot.reading, task)
+        if not state.problem:
+            state = replace(state, contents=compare_contents(self.history, snapshot))
+            if self.describe().permitted_lag:
+                state = replace(
+                    state, earlier_contents=compare_contents(self.history, snapshot, since_previous_backup=True)
+                )
+        snapshot.rows_file.unlink(missing_ok=True)
+        if self.writer and (newest := self.writer.time_of_newest(complete_writes(state))) is not None:
+            lag = max(self.backup_times[-1] - newest, 0.0)
+            return replace(state, lag=round(lag, 2), recovery_point=round(self.writer.last_write_at - newest, 2))
+        return state
+
+    def is_damaged_in(self, snapshot: Snapshot, task: RunningContainer) -> bool:
+        """Return whether a snapshot from after a disaster has lost anything that the application does not change."""
+        if snapshot.reading.problem:
+            return snapshot.reading.problem in ("denied", "missing")
+        state = replace(
+            self._to_state(snapshot.reading, task), acknowledged=self.writer.acknowledged() if self.writer else ()
+        )
+        contents = compare_contents(replace(self.history, before_restore=snapshot), snapshot)
+        return any(find_live_losses(state)) or bool(list_damage(contents))
+
+    def _to_state(self, reading: Reading, task: RunningContainer) -> DatabaseState:
+        """Convert a reading. What failed even before any backup is not the procedure's fault, and is not checked."""
+        skipped = dict(reading.skipped)
+        if self.first.unusable:
+            skipped["usable"] = message("It failed even before the backup: {why}", why=self.first.unusable)
+        for name in self.first.corrupt:
+            skipped[name] = message("It failed the integrity check even before the backup")
+        return DatabaseState(
+            machine=task.machine,
+            problem=reading.problem,
+            detail=reading.detail,
+            tables=len(reading.tables),
+            rows=sum(each.rows for each in reading.tables),
+            writes=tuple(tuple((first, last) for first, last in table) for table in reading.writes),
+            corrupt=tuple(name for name in reading.corrupt if name not in self.first.corrupt),
+            unusable="" if self.first.unusable else reading.unusable,
+            skipped=skipped,
+        )

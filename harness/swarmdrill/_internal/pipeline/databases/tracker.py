@@ -1,0 +1,270 @@
+"""Take the databases of a drill through its stages. `data.tracker.DataTracker` calls each at the right time."""
+
+import copy
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from functools import partial
+from itertools import count
+from pathlib import Path
+
+from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.waiting import Answer, Done, NotYet
+from swarmdrill._internal.judge.data_model import Store
+from swarmdrill._internal.judge.database_model import Database, DatabaseState
+from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.pipeline.data.containers import RunningContainer, all_containers
+from swarmdrill._internal.pipeline.data.declared import DeclaredData
+from swarmdrill._internal.pipeline.databases import discovery, remote
+from swarmdrill._internal.pipeline.databases.agent.protocol import CopyReport, Reading
+from swarmdrill._internal.pipeline.databases.comparison import History
+from swarmdrill._internal.pipeline.databases.snapshots import Snapshot
+from swarmdrill._internal.pipeline.databases.tracked import TrackedDatabase
+from swarmdrill._internal.pipeline.health import require_healthy_lab
+
+_OPEN_SECONDS = 90  # a server without a health check may still be creating its files
+_AGENT_START_SECONDS = 60
+_watch_numbers = count()
+
+
+class DatabaseTracker:
+    """The listed databases, and those that were found in other listed data. Methods raise LabBroken."""
+
+    def __init__(self, declared: DeclaredData, directory: Path) -> None:
+        self.own_files: dict[str, list[str]] = defaultdict(list)  # the patterns of databases' files, by store name
+        self._declared, self._directory = declared, directory
+        self._tracked: dict[str, TrackedDatabase] = {}
+        self._stand_ins: dict[str, Database] = {}
+        self._unseeded: dict[str, Snapshot] | None = None
+        self._new_names: Mapping[str, str] = {}  # of the machines that a disaster replaced
+        self.is_restored = False
+
+    def fork(self) -> "DatabaseTracker":
+        """Return a tracker that later backups do not affect."""
+        forked = copy.copy(self)
+        forked._tracked = {key: copy.copy(each) for key, each in self._tracked.items()}
+        return forked
+
+    def describe(self) -> dict[str, Database]:
+        return {key: each.describe() for key, each in self._tracked.items()} | self._stand_ins
+
+    def _find(self, cluster: Cluster) -> list[TrackedDatabase]:
+        if not self._declared.lists_data:
+            return []
+        found = discovery.find_databases(self._declared, cluster, all_containers(cluster))
+        return [TrackedDatabase(each, self._directory, each.task.machine) for each in found]
+
+    def _with_tasks(self, cluster: Cluster) -> list[tuple[TrackedDatabase, RunningContainer]]:
+        running = all_containers(cluster) if self._tracked else []
+        return [(each, task) for each in self._tracked.values() if (task := each.find_task(running, self._new_names))]
+
+    def before_seed(self, cluster: Cluster) -> None:
+        """Record what a new deployment holds, which proves no restore."""
+        snapshots = {each.found.key: each.read(cluster, each.found.task, contents=True) for each in self._find(cluster)}
+        self._unseeded = {key: each for key, each in snapshots.items() if not each.reading.problem}
+
+    def start(self, cluster: Cluster, stores: Sequence[Store]) -> tuple[Store, ...]:
+        """Open the databases, and return the stores with `has_database` set. Raises UsageProblem."""
+        listed_stores = {each.name for each in stores if each.is_listed}
+        named_stores = {each.name for each in stores if not each.is_anonymous}
+        queried = {
+            name for each in self._declared.data.queries for name in self._declared.resolve_services(each.service)
+        }
+        holding_listed = set[str]()
+        for database in self._open_all(cluster):
+            found, first = database.found, database.first
+            own_files = discovery.locate_files(found.task, first.files, stores)
+            is_queried_server = not found.sqlite and (found.task.service in queried or bool(first.problem))
+            if not (found.is_listed or is_queried_server or listed_stores & own_files.keys()):
+                continue
+            mount = discovery.mount_holding(found.task, found.sqlite or first.directory)
+            database.source = mount.source if mount and mount.source in named_stores else ""
+            database.stores = tuple(own_files)
+            database.problem = first.detail if first.problem else ""
+            self._tracked[found.key] = database
+            for store, patterns in own_files.items():
+                self.own_files[store] += patterns
+            if found.is_listed:
+                holding_listed.update(own_files)
+        return tuple(replace(each, has_database=each.name in holding_listed) for each in stores)
+
+    def _open_all(self, cluster: Cluster) -> list[TrackedDatabase]:
+        services = dict(enumerate(discovery.service_of(each, self._declared) for each in self._declared.data.databases))
+        for service in sorted(self._declared.stand_in_services.intersection(services.values())):
+            self._stand_ins[service] = Database(service, service, problem=message("A stand-in ran in its place"))
+        problems: dict[int, Message] = {}  # by the place in `data.databases`
+
+        def poll() -> Answer[list[TrackedDatabase]]:
+            databases = [self._open(cluster, each) for each in self._find(cluster)]
+            problems.clear()
+            for index, service in services.items():
+                readings = [each.first for each in databases if each.found.entry_index == index]
+                if service not in self._stand_ins and (why := _explain_unopened(service, readings)):
+                    problems[index] = why
+            return NotYet(next(iter(problems.values()))) if problems else Done(databases)
+
+        if not services:
+            return [self._open(cluster, each) for each in self._find(cluster)]
+        try:
+            return cluster.wait(message("the databases can be opened"), poll, seconds=_OPEN_SECONDS)
+        except ConditionNotMet:
+            require_healthy_lab(cluster)
+            if not problems:
+                raise
+            index, why = next(iter(problems.items()))
+            raise self._declared.drill.file.error_at(("data", "databases", index), why) from None
+
+    def _open(self, cluster: Cluster, database: TrackedDatabase) -> TrackedDatabase:
+        found = database.found
+        parts = {"integrity": True, "try_login": found.is_listed, "try_write": found.entry.writer}
+        snapshot = database.read(cluster, found.task, contents=self._unseeded is None, **parts)
+        database.first = snapshot.reading
+        database.history = History(initial=snapshot if self._unseeded is None else self._unseeded.get(found.key))
+        return database
+
+    def start_writers(self, cluster: Cluster) -> bool:
+        """Start each writer that does not run, and wait for its first write. Return whether there was one to start."""
+        idle = [(each, task) for each, task in self._with_tasks(cluster) if each.may_write and not each.running_writer]
+        for database, task in idle:
+            database.start_writer(cluster, task)
+        self._wait_for_writes(cluster, [database for database, _ in idle])
+        return bool(idle)
+
+    def _wait_for_writes(self, cluster: Cluster, databases: Collection[TrackedDatabase]) -> None:
+        waiting = [each for each in databases if each.running_writer]
+
+        def poll() -> Answer[None]:
+            waiting[:] = [each for each in waiting if not each.collect_writes(cluster) and each.running_writer]
+            names = [each.found.name for each in waiting]
+            return NotYet(message("no write was acknowledged by {names:,}", names=names)) if waiting else Done(None)
+
+        if waiting:
+            cluster.wait(message("the databases accept writes"), poll, seconds=_AGENT_START_SECONDS)
+
+    def before_backup(self, cluster: Cluster, *, is_healthy: bool) -> None:
+        """Record the contents and the acknowledged writes that the next backup must save."""
+        self.is_restored = False
+        for database in self._tracked.values():
+            database.collect_writes(cluster)
+            database.problem = message("{service} has no running task", service=database.found.task.service)
+        for database, task in self._with_tasks(cluster):
+            snapshot = database.read(cluster, task, contents=True)
+            database.machine = task.machine
+            database.problem = snapshot.reading.detail or snapshot.reading.problem if snapshot.reading.problem else ""
+            if not database.problem:
+                database.history = History(database.history.initial, database.history.last_backup, (snapshot,))
+        self._new_names = {}
+        if is_healthy:  # otherwise an earlier finding explains it
+            if unread := next((each for each in self._tracked.values() if each.problem and each.found.is_listed), None):
+                raise LabBroken(
+                    message("{what} could not be checked: {why}", what=unread.found.name, why=unread.problem)
+                )
+            self._wait_for_writes(cluster, self._tracked.values())
+        for database in self._tracked.values():
+            if database.writer:
+                database.backup_times = database.backup_times[-1], database.writer.last_write_at
+
+    @contextmanager
+    def watching_files(self, cluster: Cluster) -> Iterator[None]:
+        """Record whether the steps in this block copy a database's files while it can write to them."""
+        watches = []
+        for database, task in self._with_tasks(cluster):
+            if database.stores and not database.problem:
+                watch, machine = remote.BackgroundAgent("watch", next(_watch_numbers)), cluster.machine(task.machine)
+                watch.start(machine, database.found.target(task.id, database.first.choices))
+                watches.append((database, partial(watch.poll, machine), list[str]()))
+
+        def poll_ready() -> Answer[None]:
+            for database, poll, lines in (each for each in watches if not each[2]):
+                is_running, lines[:] = poll()
+                if is_running and not lines:
+                    return NotYet(message("{names:,}", names=[database.found.name]))
+            return Done(None)
+
+        if watches:
+            with suppress(ConditionNotMet):  # it is then reported as not checked
+                cluster.wait(message("the databases' files are watched"), poll_ready, seconds=_AGENT_START_SECONDS)
+        yield
+        for database, poll, lines in watches:
+            was_ready = bool(lines)
+            database.copy_report = CopyReport(skipped=message("The files were not watched throughout the backup"))
+            with suppress(LabBroken):  # a step may have cut the node off, which other checks report
+                lines += poll(stop=True)[1]  # noqa: PLW2901
+            if was_ready and lines[-1] != "ready":
+                database.copy_report = remote.parse_reply(CopyReport, lines[-1])
+
+    def after_backup(self, cluster: Cluster) -> None:
+        """Record the contents again, to learn which rows changed during the backup."""
+        for database, task in self._with_tasks(cluster):
+            if not database.problem:
+                self._add_later_snapshot(database, database.read(cluster, task, contents=True))
+            database.collect_writes(cluster)
+            if database.running_writer:
+                database.running_writer.note_backup(database.backup_times[-1])
+
+    @staticmethod
+    def _add_later_snapshot(database: TrackedDatabase, snapshot: Snapshot) -> None:
+        if not snapshot.reading.problem:
+            database.history = replace(database.history, last_backup=(*database.history.last_backup, snapshot))
+
+    def excuse_crash(self, services: Collection[str]) -> None:
+        """Note that the lab has killed these services. That may lose what their persistence had not saved yet."""
+        for database in self._tracked.values():
+            if database.found.task.service in services and database.first.lag:
+                database.was_crashed_by_lab = True
+
+    def stop_writers(self, cluster: Cluster) -> None:
+        for database in self._tracked.values():
+            database.collect_writes(cluster, stop=True)
+
+    def before_restore(self, cluster: Cluster, new_names: Mapping[str, str], *, assess_damage: bool) -> list[Database]:
+        """Stop the writers. With `assess_damage`, return the listed databases that have lost something."""
+        self.stop_writers(cluster)
+        self.is_restored, self._new_names = True, new_names
+        damaged = []
+        for database, task in self._with_tasks(cluster) if assess_damage else ():
+            if database.problem:
+                continue
+            snapshot = database.read(cluster, task, contents=True)
+            if database.found.is_listed and database.is_damaged_in(snapshot, task):
+                damaged.append(database.describe())
+            if not snapshot.reading.problem:
+                database.history = replace(database.history, before_restore=snapshot)
+        return damaged
+
+    def read(self, cluster: Cluster) -> dict[str, DatabaseState]:
+        """Return the state of each database that has a task. Before a restore, only listed ones are read."""
+        states = {}
+        for database, task in self._with_tasks(cluster):
+            if database.problem or not database.history.last_backup:
+                continue
+            if self.is_restored:
+                states[database.found.key] = database.read_restored_state(cluster, task)
+            elif database.found.is_listed:
+                states[database.found.key] = database.read_live_state(cluster, task)
+        return states
+
+
+def _explain_unopened(service: str, readings: Sequence[Reading]) -> Message | None:
+    if not readings:
+        return message(
+            "No task of {service} runs PostgreSQL, MySQL, MariaDB, Redis, Valkey or MongoDB. For SQLite, set sqlite to "
+            "the file's path. For another engine, use data.queries.",
+            service=service,
+        )
+    failed = next((each for each in readings if each.problem), None)
+    if failed is None:
+        return None
+    advice = {
+        "denied": message("Set admin.user, and admin.password_file or admin.password."),
+        "missing": message("Set sqlite to the file's path in the container, or create the file with data.seed."),
+        "unavailable": message("If it needs longer to start, give the service a health check."),
+    }.get(failed.problem, message("Use data.queries for it instead."))
+    return message(
+        "The database of {service} cannot be opened ({why}). {advice}",
+        service=service,
+        why=failed.detail,
+        advice=advice,
+    )

@@ -1,0 +1,70 @@
+"""Define the entries of `data.databases` in `drill.yaml`."""
+
+from typing import Annotated
+
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator, model_validator
+
+from swarmdrill._internal.pipeline.request import fields
+
+_CONFIG = ConfigDict(strict=True, extra="forbid", frozen=True, use_attribute_docstrings=True)
+_ContainerPath = Annotated[
+    str, Field(pattern="^/.*[^/]$"), fields.with_pattern_description("the absolute path of a file in the container")
+]
+
+
+class DatabaseAccount(BaseModel):
+    """A database login, for a container whose settings do not reveal it."""
+
+    model_config = _CONFIG
+
+    user: fields.Text = ""
+    password: fields.Text = Field(default="", repr=False)
+    """A password for the lab. Keep a real one out of this file, and use `password_file`."""
+    password_file: _ContainerPath | None = None
+    """A file in the container, such as a secret."""
+
+    @model_validator(mode="after")
+    def _has_one_password(self) -> "DatabaseAccount":
+        if self.password and self.password_file:
+            raise ValueError("set password or password_file, not both")
+        return self
+
+
+class DatabaseEntry(BaseModel):
+    """A database to write to and check. The name of its service alone is a short form."""
+
+    model_config = _CONFIG
+
+    service: fields.Text
+    sqlite: _ContainerPath | None = None
+    """The path of a SQLite file in the service's container."""
+    ignore: list[fields.Text] = []
+    """Patterns of databases, tables, other objects or keys that need no backup, such as `shop.sessions`."""
+    writer: bool = True
+    """Whether swarmdrill commits writes of its own during the drill."""
+    max_lag: fields.Duration | None = None
+    """The time by which the backup may trail the database. The default is 0, or what Redis's persistence permits."""
+    accept_copy: str | None = Field(default=None, min_length=1)
+    """The method that makes a copy of the running database's files safe, such as `LVM snapshot`."""
+    database: fields.Text = ""
+    """The application's database, in which the writer keeps its tables."""
+    application: DatabaseAccount = DatabaseAccount()
+    """The application's account, with which the writer logs in."""
+    admin: DatabaseAccount = DatabaseAccount()
+    """An account that can read everything."""
+
+    @field_validator("ignore")
+    @classmethod
+    def _leaves_something_to_check(cls, patterns: list[str]) -> list[str]:
+        if any(not each.strip("*. ") for each in patterns):
+            raise ValueError("a pattern must name something, such as shop.sessions or cache:*")
+        return patterns
+
+
+def _expand_short_form(value: object) -> object:
+    return {"service": value} if isinstance(value, str | int) else value
+
+
+ListedDatabase = Annotated[
+    DatabaseEntry, BeforeValidator(_expand_short_form, json_schema_input_type=str | DatabaseEntry)
+]
