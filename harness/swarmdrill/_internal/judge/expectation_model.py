@@ -75,9 +75,38 @@ class RestoredQuery:
     assumes_utc: bool = False  # it printed a time without a zone
 
 
+class DatabaseAccess(StrEnum):
+    """Whether a database could be opened, and why not."""
+
+    OPEN = "open"
+    NO_TASK = "no-task"
+    NOT_FOUND = "not-found"
+    UNAVAILABLE = "unavailable"
+    DENIED = "denied"
+    MISSING = "missing"
+    UNSUPPORTED = "unsupported"
+
+
+@dataclass(frozen=True)
+class RestoredDatabase:
+    """One copy of a database. `corrupt` counts objects, and `skipped` the checks that could not run."""
+
+    service: str
+    machine: str
+    access: DatabaseAccess
+    is_listed: bool = True  # under `data.databases`
+    tables: int = 0
+    rows: int = 0
+    corrupt: int = 0
+    is_unusable: bool = False  # the application's account could not log in or write
+    has_placeholders: bool = False  # the lab may have made up its password
+    skipped: int = 0
+
+
 @dataclass(frozen=True)
 class Expectations:
     services: Mapping[str, ExpectedService]  # by name
     volumes: tuple[RestoredVolume, ...] | None = None  # None if they were not read
     queries: tuple[RestoredQuery, ...] | None = None  # None if they were not read
     skipped_probes: Mapping[str, Text] = field(default_factory=dict)  # the reason for each that this lab cannot run
+    databases: tuple[RestoredDatabase, ...] = ()  # read together with `volumes`

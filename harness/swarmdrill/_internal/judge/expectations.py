@@ -7,12 +7,14 @@ from collections.abc import Iterator
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.judge.expectation_model import (
+    DatabaseAccess,
     ExpectedService,
     QueryOutcome,
     RestoredQuery,
     RestoredVolume,
     VolumeContent,
 )
+from swarmdrill._internal.judge.expected_databases import check_restored_database, find_unchecked_parts
 from swarmdrill._internal.judge.observation import Baseline, Observation, Service
 from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.reasons import Cause, Reason
@@ -84,6 +86,8 @@ def check_expected_data(_: Baseline, now: Observation) -> Iterator[Reason | NotC
         return
     yield from filter(None, map(_find_volume_failure, expectations.volumes))
     yield from filter(None, map(_find_query_failure, expectations.queries))
+    for database in expectations.databases:
+        yield from check_restored_database(database)
     for each in expectations.queries:
         if each.outcome is QueryOutcome.NO_EXPECTATION:
             yield NotChecked(_describe_query(each), message("It has neither min nor max_age, so any output passes"))
@@ -157,6 +161,11 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
                 "in epoch seconds or ISO 8601. To omit headers, use `psql -qAt`, `mariadb -N` or `mongosh --quiet`."
             )
             yield NotChecked(_describe_query(query), why, required=True)
+    for database in expectations.databases:
+        yield from find_unchecked_parts(database)
+        if database.access is DatabaseAccess.NO_TASK:
+            name = message("database {name}", name=database.service)
+            yield NotChecked(name, explain_missing_task(database.service), required=True)
     services_with_files = {each.service for each in volumes if each.content is VolumeContent.RESTORED_FILES}
     services_with_limits = {each.service for each in queries if each.outcome is not QueryOutcome.NO_EXPECTATION}
     for service in sorted({each.service for each in queries} - services_with_files - services_with_limits):

@@ -23,6 +23,7 @@ from swarmdrill._internal.observe.observer import read_user_objects
 from swarmdrill._internal.pipeline.backups import backup_checks, transfer
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
+from swarmdrill._internal.pipeline.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.recovery import check_recovery, create_observer
@@ -70,7 +71,9 @@ def run_backup(
     database_watch = context.data_tracker.databases.watching_files(cluster) if download else nullcontext()
     with database_watch, trace.phase("backup {number}", number=backup_number):
         began = time.time()
-        journal.findings += backup_checks.check_steps(context.procedure.backup(context.roles))
+        step_runs = context.procedure.backup(context.roles)
+        require_steps_unaffected_by_writer(step_runs)
+        journal.findings += backup_checks.check_steps(step_runs)
         ended = time.time()
     # Download before waiting for recovery, because tasks take some seconds to restart anyway.
     copies = transfer.download(context.roles.all_machines, backup_paths, directory, old_files) if backup_paths else {}

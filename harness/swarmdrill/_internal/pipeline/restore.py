@@ -16,6 +16,7 @@ from swarmdrill._internal.observe.observer import read_node_ids
 from swarmdrill._internal.observe.raft_logs import read_raft_log
 from swarmdrill._internal.pipeline.backups import backup_checks
 from swarmdrill._internal.pipeline.context import Deployment, Journal
+from swarmdrill._internal.pipeline.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.disaster_impact import assess_state_impact, find_state_source
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles, wait_for_leader
 from swarmdrill._internal.pipeline.monitoring import probes
@@ -94,7 +95,9 @@ def run_restore(
     with writes_paused, trace.phase("restore"):
         times = RecoveryTimes(time.time())  # `times.began` is the start of the restore
         journal.recovery_times.append(times)
-        journal.findings += backup_checks.check_steps(context.procedure.restore(context.roles))
+        step_runs = context.procedure.restore(context.roles)
+        require_steps_unaffected_by_writer(step_runs)
+        journal.findings += backup_checks.check_steps(step_runs)
     # 3. Check how the managers were started.
     log_positions = raft_starts.first_positions_with_log()  # by manager, at its first start with a Raft log
     journal.findings += backup_checks.check_log_positions(log_positions)

@@ -28,16 +28,28 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     assumptions = [*map(quoted, certificate.assumptions)]
     warnings = [*_list_warnings(certificate)]
     errors = [*summarize_step_errors(each for result in certificate.disasters for each in result.step_errors)]
-    # Assumptions and warnings can each shrink to one line, and outages can be dropped. Everything else is always shown.
+    # Assumptions and warnings can each shrink to one line, and measurements can be dropped. The rest is always shown.
     minimum_lines = [*results, *errors, *gaps, *substitutions, *assumptions[:1], *warnings[:1]]
     spare_lines = MAX_LINES - len(minimum_lines)  # these go to outages, then to warnings, then to assumptions
-    outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
+    outages = [*_describe_databases(certificate), *sentences.describe_backup_outages(certificate.disasters)][
+        :spare_lines
+    ]
     spare_lines -= len(outages)
     warning_lines = _fit_warnings(warnings, max_lines=1 + spare_lines)
     spare_lines -= len(warning_lines[1:])  # the first one is among the minimum lines
     if len(assumptions) > 1 + spare_lines:  # join all that do not fit into one last line
         assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
     return [*results, *outages, *assumptions, *substitutions, *warning_lines, *errors, *gaps]
+
+
+def _describe_databases(certificate: Certificate) -> Iterator[Message]:
+    """Yield one line, with each database's oldest recovery point in any disaster."""
+    results = sorted(
+        (each for result in certificate.disasters for each in result.databases),
+        key=lambda each: each.recovery_point or 0,
+    )
+    if by_name := {each.name: each for each in results}:
+        yield join_messages(by_name[name].describe() for name in sorted(by_name))
 
 
 def _describe_passed_faults(certificate: Certificate) -> Iterator[Message]:

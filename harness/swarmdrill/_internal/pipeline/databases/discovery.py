@@ -39,7 +39,8 @@ class FoundDatabase:
 
     @property
     def key(self) -> str:
-        return f"{self.task.service}@{self.task.slot or self.task.machine} {hmac_digest(self.sqlite) if self.sqlite else self.engine}"
+        which = hmac_digest(self.sqlite) if self.sqlite else self.engine
+        return f"{self.task.service}@{self.task.slot or self.task.machine} {which}"
 
     def target(self, container: str, choices: dict[str, str]) -> protocol.Target:
         def account(each: DatabaseAccount) -> protocol.Account:

@@ -16,6 +16,7 @@ from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.base.statistics import wilson_interval
 from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STATEMENT, NO_FAULTS_CAVEAT, count_unchecked
 from swarmdrill._internal.judge.coverage import worst_rows
+from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.reasons import DrillVerdict, worst_verdict
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
@@ -106,6 +107,8 @@ class DisasterResult:
     """The name of that trial's transcript in the reports directory."""
     never_ran: Sequence[Text] = ()
     """The services that did not work even before the first backup, so that the verdict does not cover them."""
+    databases: Sequence[DatabaseResult] = ()
+    """The listed databases, in the trial with the worst verdict."""
 
     @property
     def pass_rate_interval(self) -> tuple[float, float]:
@@ -280,6 +283,7 @@ def _summarize_trials(
         only_in_state=tuple(dict.fromkeys(name for each in completed for name in each.only_in_state)),
         assumptions=tuple(dict.fromkeys(line for each in completed for line in each.assumptions)),
         unproven=tuple(dict.fromkeys(name for each in completed for name in each.unproven)),
+        databases=worst_trial.databases,
         step_errors=worst_trial.step_errors,
         transcript=worst_trial.transcript,
         never_ran=tuple(dict.fromkeys(name for each in completed for name in each.never_ran)),

@@ -19,7 +19,7 @@ _COMMENTS = {
     "lab": "The default is `managers: 3`. The lab is offline: to permit a test server, add `allow: [HOST:PORT]`.",
     "external": "What the stacks expect to exist. The lab creates it, with placeholder content.",
     "prepare": "Objects that no stack creates. Replace the placeholder content where a service needs a valid value.",
-    "data": "The drill fails if these lose files. Add `seed` steps for test data, and `queries` for database dumps.",
+    "data": "The drill fails if these lose data. Add `seed` steps for test data, and any other `databases`.",
     "probes": "`status: baseline` requires the status seen before the backup. Add `contains` to check the content.",
 }
 _MAX_WIDTH = 120

@@ -8,6 +8,7 @@ from typing import Any
 
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.certify.scaffold.databases import list_databases
 from swarmdrill._internal.commands.certify.scaffold.discovery import STACK_FILE_NAMES
 from swarmdrill._internal.commands.certify.scaffold.draft import Draft, data_section, is_data_path, probe_for
 from swarmdrill._internal.pipeline.request.compose_file import read_compose_yaml
@@ -42,6 +43,8 @@ def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping
     lab = _lab_section(stacks, restorer)
     draft = Draft({**_stacks_section(stacks), "lab": lab, "external": external, "probes": []})
     draft.sections["data"] = data_section(stacks) | _bind_data_section(stacks, restorer)
+    if databases := list_databases(stacks):
+        draft.sections["data"]["databases"] = databases
     draft.stacks = stacks
     draft.hosts = _host_names(lab)
     if placeholders:

@@ -195,7 +195,7 @@ class DataReader:
 
     def _run_query(self, number: int, tasks: Sequence[RunningContainer]) -> Iterator[RestoredQuery]:
         query = self._declared.data.queries[number]
-        name = f"data.queries.{number}"
+        name = self._declared.data.query_names[number]
         service = min(self._declared.resolve_services(query.service))  # the first by name, if several match
         service_tasks = [each for each in tasks if each.service == service]
         if not service_tasks:

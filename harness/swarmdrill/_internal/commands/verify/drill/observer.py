@@ -8,6 +8,7 @@ from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObje
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message
 from swarmdrill._internal.commands.verify.drill.data import DataReader, listed_mounts
+from swarmdrill._internal.commands.verify.drill.databases import DatabaseReader
 from swarmdrill._internal.commands.verify.drill.images import ImageSupplier
 from swarmdrill._internal.commands.verify.drill.request import RealBackupRequest
 from swarmdrill._internal.commands.verify.report import RequirementKind
@@ -52,6 +53,7 @@ class RealBackupObserver(Observer):
         self._declared = DeclaredData(request.drill, request.stacks)
         self._blockers: dict[str, Message] = {}  # by service: what it needs and the lab lacks, which excuses it
         self.data = DataReader(self._declared, roles.cluster, request.private_log, copy_began)
+        self._databases = DatabaseReader(self._declared, roles.cluster, request.private_log)
         self._monitor = Monitor(
             roles.cluster,
             roles.client,
@@ -93,9 +95,10 @@ class RealBackupObserver(Observer):
         machines = [name for name, host in observation.hosts.items() if host.running]
         with trace.hiding_command_output(), trace.polling():
             data = self._read_section("data", partial(self.data.read, machines, self._images.stand_ins))
-        if data:
+            databases = self._read_section("databases", partial(self._databases.read, machines, self._images.stand_ins))
+        if data and databases is not None:
             volumes, queries = data
-            expectations = replace(expectations, volumes=volumes, queries=queries)
+            expectations = replace(expectations, volumes=volumes, queries=queries, databases=databases)
         return replace(observation, expectations=expectations, unread=dict(self._read_errors))
 
     def _is_drill_service(self, name: str) -> bool:

@@ -133,5 +133,5 @@ def list_public_names(
     yield from (title_of(step) for step in (*spec.provision, *spec.restore))
     yield from (each.name for each in declared.mounts)
     yield from declared.resolve_stores(*spec.data.volumes, *spec.data.binds)
-    yield from (f"data.queries.{number}" for number in range(len(spec.data.queries)))
+    yield from spec.data.query_names
     yield from (*spec.lab.packages, *spec.client.packages)

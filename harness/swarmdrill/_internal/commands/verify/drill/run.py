@@ -28,6 +28,7 @@ from swarmdrill._internal.commands.verify.drill.verdict import (
     judge_restore,
     list_absent_nodes,
 )
+from swarmdrill._internal.judge.expected_databases import describe_counts
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation
 from swarmdrill._internal.judge.reasons import without_warnings
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
@@ -125,6 +126,8 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
             outcome.restored_bytes = observer.data.measure_bytes()
         limitations += _find_service_limitations(checkpoint.observation, observer)
         _log_failed_tasks(request, cluster, checkpoint)
+        if expectations := checkpoint.observation.expectations:
+            outcome.notes += [describe_counts(each) for each in expectations.databases if each.rows]
 
     # Both map services to image names. A stand-in is a stub for a missing image; an unpinned image has lost its digest.
     concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
@@ -202,6 +205,12 @@ def _list_not_checked(declared: DeclaredData, observation: Observation) -> Itera
     listed_stores = declared.resolve_stores(*data.volumes, *data.binds, *data.exclude)  # volumes and bind mounts
     listed_or_queried = listed_stores.union(*map(declared.stores_for_query, data.queries))
     writable_stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
+    for service in {
+        name for each in data.databases if not each.sqlite for name in declared.resolve_services(each.service)
+    }:
+        own_stores = writable_stores & {each.name for each in declared.mounts if each.service == service}
+        if len(own_stores) == 1:  # it must hold the database
+            listed_or_queried |= own_stores
     if unlisted := sorted(writable_stores - listed_or_queried):
         yield NotChecked(message("{names:,}", names=unlisted), message("The drill does not list it under data"))
     if not any(each.max_age is not None for each in data.queries):

@@ -107,7 +107,7 @@ def _may_be_caused_by_lab(failure: Reason) -> bool:
         return backup_errors.isdisjoint(failure.evidence)
     # A query that exits with an error may be the lab's fault, but wrong output is the backup's. Only the latter has a
     # `final_after` time, after which a failure is conclusive.
-    is_query_error = failure.cause is Cause.QUERY_MISMATCH and failure.final_after is None
+    is_query_error = failure.cause in (Cause.QUERY_MISMATCH, Cause.DATABASE_UNUSABLE) and failure.final_after is None
     return failure.cause in TIMEOUT_CAUSES or is_query_error
 
 

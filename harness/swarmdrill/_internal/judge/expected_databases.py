@@ -1,0 +1,61 @@
+"""Check the databases of a restored real backup, for which there is no baseline."""
+
+from collections.abc import Iterator
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.judge.expectation_model import DatabaseAccess, RestoredDatabase
+from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
+from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.judge.results import NotChecked
+
+
+def _name(database: RestoredDatabase) -> Message:
+    return message("database {name}", name=database.service)
+
+
+def check_restored_database(database: RestoredDatabase) -> Iterator[Reason | NotChecked]:
+    """Yield what the wait for the recovery depends on. For a database that is not listed, that is only corruption."""
+
+    def failure(cause: Cause, why: Message, final_after: float | None = QUERY_SETTLE_SECONDS) -> Reason:
+        text = message("{name}: {why}", name=_name(database), why=why)
+        return Reason(cause, text, database.machine, subject=database.service, final_after=final_after)
+
+    if database.corrupt:
+        why = message("objects that fail the integrity check: {number}", number=database.corrupt)
+        yield failure(Cause.DATABASE_CORRUPT, why)
+    elif not database.is_listed:
+        return
+    elif database.access is DatabaseAccess.NOT_FOUND:  # an entry point may not have started the server yet
+        yield NotChecked(_name(database), message("Its task runs no supported engine"), required=True)
+    elif database.access is DatabaseAccess.UNAVAILABLE:
+        yield failure(Cause.DATABASE_UNUSABLE, message("it accepts no connections"), final_after=None)
+    elif database.access in (DatabaseAccess.MISSING, DatabaseAccess.OPEN) and not database.rows:
+        yield failure(Cause.DATA_EMPTY, message("it is empty"))
+    elif database.is_unusable and not database.has_placeholders:
+        yield failure(Cause.DATABASE_UNUSABLE, message("the application's account cannot log in or write"))
+
+
+def find_unchecked_parts(database: RestoredDatabase) -> Iterator[NotChecked]:
+    """Yield what was not checked, and would not be after a longer wait."""
+    name, access = _name(database), database.access
+    if access is DatabaseAccess.DENIED:
+        why = message("No account could log in. Pass real passwords with --env, or set admin in data.databases.")
+        yield NotChecked(name, why, required=database.is_listed)
+    elif access is DatabaseAccess.UNSUPPORTED or (access is not DatabaseAccess.OPEN and not database.is_listed):
+        yield NotChecked(name, message("It could not be read. The private log says why."), required=database.is_listed)
+    if database.is_unusable and database.has_placeholders:
+        yield NotChecked(name, message("The application's account failed, but its password may be a placeholder"))
+    if database.skipped:
+        yield NotChecked(
+            name, message("Checks that were skipped, which the private log lists: {number}", number=database.skipped)
+        )
+
+
+def describe_counts(database: RestoredDatabase) -> Message:
+    return message(
+        "{name} on {machine}: tables: {tables}, rows: {rows}. Only a query with min shows that these are enough.",
+        name=_name(database),
+        machine=database.machine,
+        tables=database.tables,
+        rows=database.rows,
+    )
