@@ -33,7 +33,7 @@ class DatabaseResult:
 
     def describe(self) -> Message:
         parts = [] if self.rows is None else [message("rows compared: {number}", number=self.rows)]
-        if self.writes_restored is not None:
+        if self.writes and self.writes_restored is not None:
             parts.append(message("writes restored: {number} of {all}", number=self.writes_restored, all=self.writes))
         if self.recovery_point is not None:
             parts.append(message("recovery point: {seconds:.1f} s", seconds=self.recovery_point))

@@ -164,8 +164,8 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
     for database in expectations.databases:
         yield from find_unchecked_parts(database)
         if database.access is DatabaseAccess.NO_TASK:
-            name = message("database {name}", name=database.service)
-            yield NotChecked(name, explain_missing_task(database.service), required=True)
+            what = message("database {name}", name=database.service)
+            yield NotChecked(what, explain_missing_task(database.service), required=True)
     services_with_files = {each.service for each in volumes if each.content is VolumeContent.RESTORED_FILES}
     services_with_limits = {each.service for each in queries if each.outcome is not QueryOutcome.NO_EXPECTATION}
     for service in sorted({each.service for each in queries} - services_with_files - services_with_limits):

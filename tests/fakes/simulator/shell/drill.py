@@ -132,3 +132,9 @@ def wipe_volumes(_: "Simulation", daemon: Daemon, match: re.Match[str], stdin: s
     for path in (each for each in request["paths"] if each in daemon.files):
         daemon.files.remove(f"{path}/*")
     return "".join("# ok\n" if each in daemon.files else "# absent\n" for each in request["paths"])
+
+
+@shell_command(r"! cd \S+ \S+ \|\| python3 -S -m agent detect .*")
+def detect_databases(_: "Simulation", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+    """No simulated container runs a database."""
+    return "[]"

@@ -4,7 +4,7 @@ import hashlib
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import nullcontext
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
@@ -13,11 +13,13 @@ from swarmdrill._internal.commands.certify.evidence import EvidenceCollector
 from swarmdrill._internal.commands.certify.step_errors import collect_step_errors
 from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth, find_culprit
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
+from swarmdrill._internal.judge.database_results import list_accepted_copies, summarize_databases
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS, downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import (
     Cause,
     DrillVerdict,
     Reason,
+    Severity,
     derive_verdict,
     without_warnings,
 )
@@ -51,34 +53,35 @@ _DISASTERS_KEEPING_SWARM_STATE = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOV
 _DISASTERS_DESTROYING_DATA = (Disaster.VOLUMES_LOST, Disaster.EVERYTHING_LOST)
 
 
+@dataclass
+class _Progress:
+    """The results so far. They start empty, so that a drill that stops early still has an outcome."""
+
+    deployment: Deployment
+    measurements: Costs = field(default_factory=Costs)  # of the first round
+    engine_activity: backup_checks.EngineActivity = field(default_factory=dict)  # to attribute failures later
+    disaster_count: int = 0  # those that have begun
+
+
 def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, client: Machine) -> DrillOutcome:
     """Run one drill; its machines cannot be reused. Raises UsageProblem if the stack or a preparation step fails."""
     began = time.time()
     context = DrillContext.create(request, cluster, client)
-    # Start with empty results, so that a drill that stops early still has an outcome.
-    deployment = Deployment(context)
-    measurements = Costs()  # outages, recovery time (RTO) and lost writes (RPO)
-    disaster_began_at = 0.0  # Unix time; 0 until then
-    engine_activity: backup_checks.EngineActivity = {}  # read after the backups, to attribute failures later
+    progress = _Progress(Deployment(context))
     try:
-        deployment = deploy_workload(context, probe_restarts_last=True)
+        progress.deployment = deploy_workload(context, probe_restarts_last=True)
         with servers.attribute_errors_to_failed_servers(cluster):
-            if _run_both_backups(deployment):
-                engine_activity = backup_checks.read_engine_activity(cluster)
-                with checking_backups(context, engine_activity):  # inspects the backup's files while the block runs
-                    _wait_for_canary_write(context)
-                    restore_point = restore.read_restore_point(deployment)  # what the restore must bring back
-                    disaster_began_at = time.time()
-                    _cause_disaster(context, disaster, restore_point)
-                restored = _restore(deployment, disaster, restore_point)
-                measurements = _measure_and_check_targets(deployment, restored, disaster_began_at)
-                _note_replaced_images(deployment)
+            if _run_both_backups(progress.deployment):
+                _destroy_and_restore(progress, disaster)
+                _run_further_rounds(progress, disaster)
     except (ConditionNotMet, LabBroken) as problem:
-        has_restore_begun = bool(context.journal.recovery_times)  # each restore adds an entry
-        _record_abort(context, problem, during_disaster=disaster_began_at > 0 and not has_restore_begun)
+        restore_count = len(context.journal.recovery_times)  # each restore adds an entry
+        _record_abort(context, problem, during_disaster=progress.disaster_count > restore_count)
     finally:
         context.monitor.stop()
-    return _build_outcome(deployment, disaster, measurements, engine_activity, time.time() - began)
+    return _build_outcome(
+        progress.deployment, disaster, progress.measurements, progress.engine_activity, time.time() - began
+    )
 
 
 def _run_both_backups(deployment: Deployment) -> bool:
@@ -92,6 +95,50 @@ def _run_both_backups(deployment: Deployment) -> bool:
             deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after
         )
     return second.has_leader
+
+
+def _destroy_and_restore(progress: _Progress, disaster: DisasterName) -> None:
+    """Cause the disaster, restore the last backup, and check that the restored system accepts writes."""
+    deployment = progress.deployment
+    context, journal = deployment.context, deployment.context.journal
+    progress.engine_activity = backup_checks.read_engine_activity(context.cluster)
+    with checking_backups(context, progress.engine_activity):  # inspects the backup's files while the block runs
+        _wait_for_canary_write(context)
+        restore_point = restore.read_restore_point(deployment)  # what the restore must bring back
+        context.data_tracker.databases.stop_writers(context.cluster)
+        disaster_began_at = time.time()
+        progress.disaster_count += 1
+        _cause_disaster(context, disaster, restore_point)
+    if progress.disaster_count == 1:
+        context.monitor.watch_tasks()
+    restored = _restore(deployment, disaster, restore_point)
+    if progress.disaster_count == 1:
+        progress.measurements = _measure_and_check_targets(deployment, restored, disaster_began_at)
+        _note_replaced_images(deployment)
+    if not restored.failures:
+        journal.findings += context.data_tracker.change_after_restore(context.roles, len(journal.backups) + 1)
+
+
+def _run_further_rounds(progress: _Progress, disaster: DisasterName) -> None:
+    """Back up the restored swarm and restore it again, until the drill's `rounds` are done or one has failed."""
+    context, journal = progress.deployment.context, progress.deployment.context.journal
+    for number in range(2, context.drill.rounds + 1):
+        if without_warnings(journal.findings) or journal.unknown_causes:
+            return
+        first_index = len(journal.findings)
+        restored = journal.checkpoints[-1].observation
+        context.monitor.discard_writes({each.name for each in context.monitor.timed_writes} - {*(restored.marks or ())})
+        # Nodes may have joined again under new ids. Everything else must stay as it was deployed.
+        baseline = replace(progress.deployment.baseline, hosts=restored.hosts, members=restored.members)
+        progress.deployment = replace(progress.deployment, baseline=baseline)
+        if run_backup(progress.deployment, len(journal.backups) + 1, download=True).has_leader:
+            _destroy_and_restore(progress, disaster)
+        known_warnings = {each.key for each in journal.findings[:first_index]}
+        journal.findings[first_index:] = [
+            replace(each, text=message("round {number}: {why}", number=number, why=each.text))
+            for each in journal.findings[first_index:]
+            if each.severity is not Severity.WARNING or each.key not in known_warnings
+        ]
 
 
 def _wait_for_canary_write(context: DrillContext) -> None:
@@ -109,7 +156,6 @@ def _cause_disaster(context: DrillContext, disaster: DisasterName, restore_point
     stack_names = tuple(context.request.stacks)
     target = DisasterTarget(context.roles, stack_names, restore_point.state, context.data_tracker, registry)
     context.assign_roles(cause_disaster(disaster, target))  # the disaster may have replaced machines
-    context.monitor.watch_tasks()
 
 
 def _restore(
@@ -238,8 +284,10 @@ def _build_outcome(
     findings += [*find_unlisted_losses(checkpoints), *unproven]  # unlisted: data that drill.yaml does not mention
     health = _read_health(context, findings, engine_activity)
     doubts = [*journal.unknown_causes, *find_unknown_causes(context, findings, measurements, health)]
-    if context.drill.strict and unproven and derive_verdict(findings) is DrillVerdict.RESTORES:
-        doubts.append(message("Strict mode requires evidence for {names:,}", names=[each.subject for each in unproven]))
+    rejected = [each.subject for each in find_unproven_data(checkpoints, strict_only=True)]
+    if context.drill.strict and rejected and derive_verdict(findings) is DrillVerdict.RESTORES:
+        doubts.append(message("Strict mode requires evidence for {names:,}", names=rejected))
+    journal.assumptions = [*dict.fromkeys(journal.assumptions), *list_accepted_copies(checkpoints)]
     evidence = EvidenceCollector(context, read_engine_logs(context.cluster), engine_activity)
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
     return DrillOutcome(
@@ -249,7 +297,7 @@ def _build_outcome(
         measured=measurements,
         phases=tuple(
             StoredPhase(span.what, round(span.began - times.began, 2), round(span.ended - times.began, 2))
-            for times in journal.recovery_times  # stored in seconds since the restore began
+            for times in journal.recovery_times[:1]  # stored in seconds since the restore began
             for span in times.spans
         ),
         steps=tuple(
@@ -277,6 +325,7 @@ def _build_outcome(
         only_in_state=tuple(find_objects_only_in_state(deployment.baseline.state, context.request.stacks)),
         assumptions=(*describe_guessed_roles(context.drill, context.request.stacks), *journal.assumptions),
         unproven=tuple(each.subject for each in unproven),
+        databases=tuple(summarize_databases(checkpoints)),
         step_errors=collect_step_errors(context.step_runner.runs, findings),
         never_ran=tuple(deployment.services_that_never_ran),
     )

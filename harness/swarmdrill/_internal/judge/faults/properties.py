@@ -259,9 +259,11 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
         failures += _blame_failed_final_restore(recording, trials, before_faults, after_faults)
     # The checkpoint that compares the data after the final restore with the data at its backup.
     final_data = recording.final_restore.contents.get("attempt") if recording.final_restore else None
-    unproven = tuple(each.subject for each in find_unproven_data([final_data] if final_data else []))
-    if unproven and recording.is_strict:
-        doubts.append(message("Strict mode requires evidence for {names:,}", names=unproven))
+    checkpoints = [final_data] if final_data else []
+    unproven = tuple(each.subject for each in find_unproven_data(checkpoints))
+    rejected = [each.subject for each in find_unproven_data(checkpoints, strict_only=True)]
+    if rejected and recording.is_strict:
+        doubts.append(message("Strict mode requires evidence for {names:,}", names=rejected))
     not_exercised = tuple(_list_unexercised_data(final_data))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())

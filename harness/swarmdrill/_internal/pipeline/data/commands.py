@@ -62,7 +62,9 @@ def try_change_after_restore(declared: DeclaredData, roles: MachineRoles, backup
     try:
         for runs in _run_each_step(declared, declared.data.change, ("data", "change"), roles, backup_number):
             for run in (each for each in runs if not each.succeeded and not each.step.allow_failure):
-                why = run.result.interruption or message("it exits with code {status}", status=run.result.exit_code)
+                why = run.result.interruption or message(
+                    "it exits with code {status}", status=run.result.exit_code or 0
+                )
                 text = message(
                     "{step} worked before the disaster, but not after the restore: {why}",
                     step=run.step.name or "",

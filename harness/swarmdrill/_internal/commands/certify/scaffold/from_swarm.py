@@ -8,6 +8,7 @@ from pathlib import Path
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.certify.scaffold.databases import list_databases
 from swarmdrill._internal.commands.certify.scaffold.discovery import find_stack
 from swarmdrill._internal.commands.certify.scaffold.draft import Draft, data_section, probe_for
 from swarmdrill._internal.pipeline.request.compose_file import read_compose_yaml
@@ -52,7 +53,7 @@ def draft_from_swarm(
         "lab": lab,
         "prepare": [{"run": line, "on": "manager1"} for line in _prepare_commands(swarm, nodes_by_lab_name)],
         "probes": [probe_for(published_port=port, target_port=port) for port in swarm.ports if port != SSH_PORT],
-        "data": {"volumes": volumes} if volumes else {},
+        "data": {key: each for key, each in (("volumes", volumes), ("databases", list_databases(stacks))) if each},
     }
     draft = Draft(sections, stacks=stacks, hosts=[node.name for node in (*swarm.managers, *swarm.workers)])
     lab_size, swarm_size = len(nodes_by_lab_name), len(swarm.managers) + len(swarm.workers)
