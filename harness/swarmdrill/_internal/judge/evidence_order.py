@@ -65,9 +65,12 @@ def find_losses(store: Store, checkpoints: Sequence[Checkpoint]) -> list[Reason]
 
 def _damage_was_seen(evidence: Evidence) -> str:
     losses = find_losses(evidence.store, evidence.checkpoints)
+    first_by_key: dict[str, Reason] = {}  # a lost write is found again at every later checkpoint
     for checkpoint in evidence.checkpoints:
         for database in compare_databases(checkpoint.baseline, checkpoint.observation, evidence.store):
-            losses += [each for each in database.findings() if evidence.includes_warnings or not each.allowed]
+            for finding in (each for each in database.findings() if evidence.includes_warnings or not each.allowed):
+                first_by_key.setdefault(finding.key, finding)
+    losses += first_by_key.values()
     return join_messages(dict.fromkeys(each.text for each in losses)) if losses else ""
 
 

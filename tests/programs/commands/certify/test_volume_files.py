@@ -10,7 +10,7 @@ The marker is a file that the drill adds before each backup. Its content shows w
 
 import subprocess
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -19,6 +19,7 @@ import pytest
 
 from swarmdrill._internal.judge.data import check_data, damage_kind
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState, FileGroup, NodeCopy, Store
+from swarmdrill._internal.judge.database_model import Contents, Database, DatabaseState
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.pipeline.data import nodes
@@ -219,3 +220,65 @@ def test_disasters_writes_are_not_attributed_to_the_application(volume):
     (damaged,) = (each for each in groups if damage_kind(each))
     assert damage_kind(damaged) == "data-changed"
     assert damaged.replaced is False
+
+
+@pytest.mark.parametrize(
+    ("restore", "application", "was_emptied", "causes"),
+    [
+        ("echo planted > log", NO_CHANGE, True, ["data-stale"]),
+        ("echo planted > log", NO_CHANGE, False, []),
+        ("echo other > log", NO_CHANGE, True, []),
+        (NO_CHANGE, "echo planted > log", True, []),
+    ],
+    ids=["restored", "volume not emptied", "other content", "written by the application"],
+)
+def test_a_deleted_file_that_is_back(volume, restore, application, was_emptied, causes):
+    previous = volume.scan("1")
+    volume.run("rm log")
+    reference = ReferenceManifests(volume.scan("2"), previous, was_emptied=was_emptied)
+    volume.run(restore)
+    tasks_created_at = volume.run_as_application(application)
+    findings = check_data(*observe_volume(compare(reference, volume.scan(), tasks_created_at)))
+    assert [each.cause for each in findings] == causes
+
+
+@pytest.mark.parametrize(
+    ("change", "restore", "is_ignored", "causes"),
+    [
+        ("echo new > new", "rm .swarmdrill-marker", False, []),
+        ("echo new > new", "printf 1 > .swarmdrill-marker", False, []),
+        ("echo new > new", "rm .swarmdrill-marker log", False, ["data-missing"]),
+        ("touch empty", "rm .swarmdrill-marker", False, ["data-missing"]),
+        (NO_CHANGE, "printf 1 > .swarmdrill-marker", False, ["data-stale"]),
+        (NO_CHANGE, "rm .swarmdrill-marker", True, []),
+    ],
+)
+def test_the_marker_decides_only_without_newer_data(volume, change, restore, is_ignored, causes):
+    previous = volume.scan("1")
+    volume.run(change)
+    reference = ReferenceManifests(volume.scan("2"), previous)
+    volume.run(restore)
+    baseline, now = observe_volume(compare(reference, volume.scan(), time.time()))
+    baseline = replace(baseline, data=replace(baseline.data, ignores_marker=is_ignored))
+    assert [each.cause for each in check_data(baseline, now)] == causes
+
+
+@pytest.mark.parametrize(
+    ("restore", "is_listed", "missing", "causes"),
+    [
+        ("rm log; rmdir dir", True, (), []),
+        ("rm log planted", True, (), ["data-missing"]),
+        ("rm log", False, (), []),
+        ("rm log", False, ("table orders",), ["data-missing"]),
+        ("chmod 400 log", False, (), ["data-wrong-owner"]),
+    ],
+)
+def test_a_databases_contents_stand_for_its_own_files_only(volume, restore, is_listed, missing, causes):
+    reference = ReferenceManifests(volume.scan("1", databases={str(volume.path): ["log*", "dir"]}))
+    volume.run(restore)
+    baseline, now = observe_volume(compare(reference, volume.scan(), time.time()))
+    database = Database("db", "db", "node", stores=("v",), is_listed=is_listed)
+    state = DatabaseState("node", contents=Contents(missing=missing, newest="since-previous-backup"))
+    baseline = replace(baseline, data=replace(baseline.data, databases={"db": database}))
+    now = replace(now, data=replace(now.data, databases={"db": state}))
+    assert [each.cause for each in check_data(baseline, now)] == causes

@@ -5,6 +5,7 @@ from functools import partial
 
 import pytest
 
+from fakes.simulator.commands.database import FakeDatabase
 from fakes.simulator.commands.packages import INSTALL, Packages
 from fakes.simulator.commands.probes import HttpProbes
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
@@ -313,3 +314,15 @@ def test_lab_that_did_not_stay_isolated_gives_no_verdict(upgrade):
 def test_failed_backup_is_a_bad_request_and_nothing_is_upgraded(upgrade, backup):
     assert upgrade.run(backup=backup) == [2]
     assert upgrade.packages.history == []
+
+
+@pytest.mark.parametrize(("lost", "result"), [(0, [0]), (1, [1, "changed", "live-writes-lost", "no-way-back"])])
+def test_a_lost_database_write_is_no_go(upgrade, lost, result):
+    database = FakeDatabase(upgrade.project)
+
+    def lose_writes():
+        with database.editing() as content:
+            content["writes"] = [each[lost:] for each in content["writes"]]
+
+    upgrade.when(FIRST_STEP, lose_writes)
+    assert upgrade.run(data=DATA | {"databases": ["db"]}) == result

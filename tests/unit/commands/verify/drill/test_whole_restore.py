@@ -7,6 +7,7 @@ from functools import partial
 
 import pytest
 
+from fakes.simulator.commands.database import FakeDatabase
 from fakes.simulator.commands.probes import HttpProbes
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
 from fakes.simulator.commands.real_backup import BACKUP, VOLUME, RealBackup
@@ -259,3 +260,25 @@ def test_lab_that_did_not_stay_isolated_gives_no_verdict(verify):
 
 def test_failed_provisioning_is_a_bad_request(verify):
     assert verify.run(provision=[FAIL]) == [2]
+
+
+@pytest.mark.parametrize(
+    ("listed", "has_rows", "reading", "result"),
+    [
+        (["db"], True, {}, [0]),
+        (["db"], False, {}, [1, "data-empty"]),
+        (["db"], True, {"corrupt": ["table confidential"]}, [1, "database-corrupt"]),
+        (["db"], True, {"unusable": "confidential"}, [1, "database-unusable"]),
+        (["db"], True, {"problem": "denied", "detail": "confidential"}, [3]),
+        (["db"], True, {"problem": "unsupported"}, [3]),
+        ([], False, {"problem": "denied"}, [0]),
+        ([], True, {"corrupt": ["table confidential"]}, [1, "database-corrupt"]),
+    ],
+)
+def test_databases_are_checked_and_only_counted(verify, listed, has_rows, reading, result):
+    database = FakeDatabase(verify.project)
+    database.reading = reading
+    restore = [*RESTORE, {"run": "add-order"}] if has_rows else RESTORE
+    assert verify.run(data=FILES_ONLY | {"databases": listed}, restore=restore) == result
+    assert {each.try_write for each in database.requests} == {bool(listed)}
+    assert "confidential" not in json.dumps([verify.report, verify.project.read_report("observations.json")])

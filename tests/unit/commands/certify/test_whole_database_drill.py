@@ -1,0 +1,286 @@
+"""Complete drills of a database on a simulated swarm: a pass, and each way to fail or to prove nothing."""
+
+import json
+from itertools import count
+
+import pytest
+
+from fakes.simulator.commands.database import DATABASE_FILE, FakeDatabase
+from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, simulated_project
+from fakes.simulator.daemon import volume_path
+from fakes.simulator.files import ShellError
+from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.commands.certify.run import run_drill
+from swarmdrill._internal.pipeline.context import DrillRequest
+from swarmdrill._internal.pipeline.databases.agent.protocol import CopyReport
+from swarmdrill._internal.pipeline.outcome import STORED_OUTCOME
+from swarmdrill._internal.pipeline.request.compose_file import read_compose
+from swarmdrill._internal.pipeline.request.drill_file import read_drill
+
+VOLUME = volume_path("app_data")
+BACKUP = {"run": f"rm -rf /root/data && cp -a {VOLUME} /root/data"}
+RESTORE = {"run": f"rm -rf {VOLUME} && cp -a /root/data {VOLUME}"}
+ADD_ORDER = {"run": "add-order"}
+QUERIED = {"seed": [ADD_ORDER, {"run": f"echo alice > {USERS_FILE}"}], "queries": [USERS_QUERY]}
+UNLISTED = QUERIED | {"databases": []}
+AFTER_RESTORE, AFTER_BACKUP = "check the restored swarm", "wait until the swarm is healthy after backup 2"
+PASS, FAIL = "restores", "restores-with-losses"
+
+
+class Drill:
+    def __init__(self, project):
+        self.project, self.database = project, FakeDatabase(project)
+        project.handlers.add(r"python3 -ISc '.*empty volumes.*'", self._list_no_other_files)
+
+    @staticmethod
+    def _list_no_other_files(command):
+        request = json.loads(command.stdin)
+        return None if request["wipe"] else "# ok\n" * len(request["paths"])
+
+    def edit(self, title, change):
+        def act():
+            with self.database.editing() as content:
+                change(content)
+
+        self.project.when(title, act)
+
+    def skip_backups_from(self, title):
+        self.project.when(title, lambda: self.project.handlers.reply(BACKUP["run"]))
+
+    def run(self, entry=(), data=(), **settings):
+        """Return the verdict, followed by the ids of the failures and warnings."""
+        project = self.project
+        defaults = {"databases": [{"service": "db", **dict(entry)}], "seed": [ADD_ORDER], "change": [ADD_ORDER]}
+        steps = {"backup": [BACKUP], "restore": [RESTORE], "disasters": ["volumes-lost"]}
+        project.write_stack({"db": DATABASE})
+        project.write_drill(steps | {"data": defaults | dict(data)} | settings)
+        loaded = read_drill(project.directory / "drill.yaml")
+        request = DrillRequest(loaded, {"app": read_compose(project.directory / "compose.yaml", {})})
+        self.outcome = run_drill(
+            request, loaded.drill.disaster_names[0], project.cluster, project.cluster.client_machine
+        )
+        assert not project.world.unknown_commands
+        assert b"confidential" not in STORED_OUTCOME.dump_json(self.outcome)
+        self.coverage = self.outcome.coverage[0].status if self.outcome.coverage else None
+        self.not_checked = "\n".join(each.describe() for each in self.outcome.not_checked)
+        return [self.outcome.verdict, *dict.fromkeys(each.id for each in self.outcome.reasons)]
+
+
+@pytest.fixture
+def drill(fake_time, tmp_path):
+    with simulated_project(fake_time, tmp_path) as project:
+        yield Drill(project)
+
+
+def lose_role(content):
+    del content["objects"]["role shop"]
+
+
+def lose_first_write(content):
+    content["writes"] = [each[1:] for each in content["writes"]]
+
+
+def refuse(_):
+    raise ShellError("ERROR: confidential")
+
+
+def test_a_good_procedure_passes_without_a_query(drill):
+    assert drill.run(strict=True) == [PASS]
+    (result,) = drill.outcome.databases
+    assert (drill.coverage, result.rows, result.lag) == ("restored", 3, 0)
+    assert result.writes_restored == result.writes > 0
+    assert result.recovery_point > 0
+    assert "database" not in drill.not_checked
+    assert len(drill.database.content["tables"]["table orders"]) == 4, "data.change ran once more"
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [
+        (lose_role, "database-differs"),
+        (lambda content: content["tables"]["table orders"].pop(), "database-differs"),
+        (lose_first_write, "writes-lost"),
+        (lambda content: content.update(writes=[[], []]), "writes-lost"),
+        (lambda content: content["writes"][1].append(10**12), "database-inconsistent"),
+    ],
+    ids=["role", "row", "gap", "no writes", "torn transaction"],
+)
+def test_lost_contents_fail(drill, change, reason):
+    drill.edit(AFTER_RESTORE, change)
+    assert drill.run() == [FAIL, reason]
+    assert drill.coverage == "lost"
+
+
+@pytest.mark.parametrize(
+    ("reading", "result"),
+    [
+        ({"corrupt": ["index orders_pkey"]}, [FAIL, "database-corrupt"]),
+        ({"unusable": "read-only"}, [FAIL, "database-unusable"]),
+        ({"problem": "denied"}, [FAIL, "database-unusable"]),
+        ({"problem": "unsupported", "detail": "timeout"}, ["unknown", "data-not-proven"]),
+    ],
+)
+def test_problems_after_the_restore(drill, reading, result):
+    drill.project.when(AFTER_RESTORE, lambda: drill.database.reading.update(reading))
+    assert drill.run() == result
+
+
+def test_what_never_worked_is_not_checked(drill):
+    drill.database.reading = {
+        "unusable": "no privilege",
+        "corrupt": ["table odd"],
+        "skipped": {"integrity": "no amcheck"},
+    }
+    drill.database.refusal = "cannot create tables"
+    assert drill.run() == [PASS]
+    assert all(each in drill.not_checked for each in ("no privilege", "table odd", "no amcheck", "cannot create"))
+
+
+def test_a_database_that_cannot_be_opened_is_a_usage_error(drill):
+    drill.database.reading = {"problem": "denied", "detail": "wrong password"}
+    with pytest.raises(UsageProblem, match=r"wrong password.*Set admin\.user"):
+        drill.run()
+
+
+def test_a_backup_that_loses_live_writes_fails(drill):
+    drill.edit(AFTER_BACKUP, lose_first_write)
+    assert drill.run() == [FAIL, "live-writes-lost"]
+
+
+def test_a_backup_that_empties_the_live_database_fails_without_a_writer(drill):
+    drill.edit(AFTER_BACKUP, lambda content: content.update(tables={}))
+    assert drill.run({"writer": False}) == [FAIL, "live-writes-lost"]
+
+
+def test_a_backup_may_leave_out_the_writers_tables(drill):
+    drill.edit(AFTER_RESTORE, lambda content: content.update(writes=[]))
+    assert drill.run(strict=True) == [PASS]
+    assert "leaves out the writer's tables" in drill.not_checked
+
+
+@pytest.mark.parametrize(
+    ("entry", "lag", "result"),
+    [
+        ({}, 0, [FAIL, "writes-lost", "database-differs"]),
+        ({"writer": False}, 0, [FAIL, "database-differs"]),
+        ({"max_lag": "1h"}, 0, [PASS]),
+        ({}, 3600, [PASS, "data-not-proven"]),
+        ({"max_lag": 0}, 3600, [FAIL, "writes-lost", "database-differs"]),
+    ],
+)
+def test_the_previous_backup_is_restored(drill, entry, lag, result):
+    drill.database.reading = {"lag": lag}
+    drill.skip_backups_from("backup 2")
+    assert drill.run(entry) == result
+    assert ("permitted lag" in drill.not_checked) is (result[0] == PASS)
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [
+        (lose_first_write, "writes-lost"),
+        (lose_role, "database-differs"),
+        (lambda content: content.update(writes=[], tables={}), "database-differs"),
+    ],
+)
+def test_lag_excuses_only_the_newest_data(drill, change, reason):
+    drill.skip_backups_from("backup 2")
+    drill.edit(AFTER_RESTORE, change)
+    assert drill.run({"max_lag": "1h"}) == [FAIL, reason]
+
+
+@pytest.mark.parametrize(("entry", "reading"), [({"writer": False}, {}), ({}, {"replica": True})])
+def test_unseeded_contents_prove_nothing_without_a_writer(drill, entry, reading):
+    drill.database.reading = reading
+    assert drill.run(entry, {"seed": [], "change": []}) == [PASS, "data-not-proven"]
+    assert not drill.database.has_had_writer
+
+
+@pytest.mark.parametrize(
+    ("entry", "data", "result"),
+    [
+        ({}, {}, ["unknown", "data-not-proven"]),
+        ({}, QUERIED, ["unknown", "data-not-proven"]),
+        ({"accept_copy": "LVM snapshot"}, {}, [PASS]),
+        ({}, UNLISTED, [PASS, "data-not-proven"]),
+    ],
+)
+def test_a_lucky_copy_of_a_running_database_in_strict_mode(drill, entry, data, result):
+    drill.database.copy_report = CopyReport("rsync", written=True)
+    assert drill.run(entry, data, strict=True) == result
+    assert any("LVM snapshot" in each for each in drill.outcome.assumptions) is bool(entry)
+
+
+def test_an_unlisted_database_gets_warnings_and_no_writes(drill):
+    drill.edit(AFTER_RESTORE, lose_role)
+    assert drill.run(data=UNLISTED, strict=True) == [PASS, "database-differs"]
+    assert not drill.database.has_had_writer
+    assert not any(each.try_write for each in drill.database.requests)
+
+
+@pytest.mark.parametrize(
+    ("reading", "result"),
+    [({"corrupt": ["table orders"]}, [FAIL, "database-corrupt"]), ({"problem": "unsupported"}, [PASS])],
+)
+def test_only_corruption_fails_an_unlisted_database(drill, reading, result):
+    drill.project.when(AFTER_RESTORE, lambda: drill.database.reading.update(reading))
+    assert drill.run(data=UNLISTED, strict=True) == result
+
+
+@pytest.mark.parametrize(("data", "verdict"), [({}, FAIL), (UNLISTED, PASS)])
+def test_the_last_change_fails(drill, data, verdict):
+    drill.project.when(AFTER_RESTORE, lambda: drill.project.handlers.add("add-order", refuse))
+    assert drill.run(data=data) == [verdict, "change-failed"]
+
+
+@pytest.mark.parametrize(("restore", "result"), [(RESTORE, [PASS]), ({"run": "true"}, [FAIL, "database-differs"])])
+def test_a_custom_disaster_needs_no_query(drill, restore, result):
+    drill.edit("disaster", lose_role)
+    assert drill.run(disasters=[{"run": "true"}], restore=[restore]) == result
+    assert drill.coverage == ("restored" if restore is RESTORE else "lost")
+
+
+def test_two_good_rounds_pass(drill):
+    assert drill.run(rounds=2, strict=True) == [PASS]
+    assert [each.phase for each in drill.outcome.steps] == ["backup", "backup", "restore", "backup", "restore"]
+    assert drill.outcome.databases[0].rows == 4
+
+
+def test_a_backup_that_breaks_after_the_restore_fails_the_second_round(drill):
+    drill.skip_backups_from(AFTER_RESTORE)
+    assert drill.run(rounds=3) == [FAIL, "writes-lost", "database-differs"]
+    assert all(each.text.startswith("round 2: ") for each in drill.outcome.reasons)
+
+
+def test_a_query_that_the_writer_changes_is_a_usage_error(drill):
+    with pytest.raises(UsageProblem, match="writer: false"):
+        drill.run(data={"queries": [{"service": "db", "exec": f"cat /data{DATABASE_FILE.removeprefix(VOLUME)}"}]})
+
+
+def test_a_query_that_keeps_changing_is_a_usage_error(drill):
+    numbers = count()
+    drill.project.when(
+        AFTER_BACKUP,
+        lambda: drill.project.handlers.add(r".*exec \S+ sh -c .*sha256sum.*", lambda _: f"{next(numbers)} - 0"),
+    )
+    with pytest.raises(UsageProblem, match="keeps changing"):
+        drill.run(data=UNLISTED)
+
+
+def test_a_query_that_the_backup_changes_fails_under_its_name(drill):
+    data = UNLISTED | {"queries": [USERS_QUERY | {"name": "all users"}]}
+    assert drill.run(data=data, backup=[BACKUP, {"run": f"echo bob > {USERS_FILE}"}]) == [FAIL, "query-mismatch"]
+    assert "all users" in drill.outcome.reasons[0].text
+
+
+@pytest.mark.parametrize("table", ["a_swarmdrill_writes", "orders"])
+def test_a_step_that_fails_on_the_writers_table_is_a_usage_error(drill, table):
+    def fail(_):
+        raise ShellError(f"ERROR: relation {table} does not exist")
+
+    drill.project.handlers.add("load", fail)
+    if table == "orders":
+        assert drill.run(restore=[RESTORE, {"run": "load"}]) == [FAIL, "step-failed"]
+    else:
+        with pytest.raises(UsageProblem, match="writer: false"):
+            drill.run(restore=[RESTORE, {"run": "load"}])
