@@ -82,6 +82,8 @@ nav:
       - certify.md
       - faults.md
       - stacks.md
+      - databases.md
+      - database-engines.md
       - data.md
       - isolation.md
       - servers.md

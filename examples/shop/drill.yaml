@@ -20,12 +20,12 @@ prepare:
 
 data:
   volumes: [uploads]
+  databases: [db]
   seed:
     - {run: ./order.sh teapot kettle tray, on: client}
   change:
     - {run: ./order.sh cup-$BACKUP, on: client}
   queries:
-    - {service: db, exec: psql -Atc 'SELECT * FROM orders ORDER BY id', volume: pgdata}
     # A real backup has no baseline, so these say what `verify --drill` must find.
     - {service: db, exec: psql -Atc 'SELECT count(*) FROM orders', volume: pgdata, min: 1}
     - {service: db, exec: psql -Atc 'SELECT max(placed) FROM orders', volume: pgdata, max_age: 26h}

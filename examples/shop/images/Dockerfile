@@ -3,7 +3,7 @@ COPY collect /
 RUN pg=/usr/lib/postgresql/17 && find /usr/lib/python3* -name __pycache__ -prune -exec rm -r {} + && \
     /collect /out/proxy /usr/sbin/nginx && \
     /collect /out/app /usr/bin/python3 /usr/lib/python3.13 /usr/lib/python3/dist-packages/psycopg2 && \
-    /collect /out/db $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_dump $pg/bin/pg_isready \
+    /collect /out/db $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_dump $pg/bin/pg_isready $pg/lib/amcheck.so \
         $pg/lib/plpgsql.so $pg/lib/dict_snowball.so /usr/share/postgresql/17 /usr/share/zoneinfo/UTC /usr/bin/locale
 
 FROM scratch AS proxy

@@ -60,19 +60,25 @@ def list_databases(stacks: Mapping[str, ResolvedStack]) -> list[str | dict[str, 
     return entries
 
 
+def _environment(service: Model) -> Model:
+    variables = service.get("environment") or {}
+    return variables if isinstance(variables, dict) else dict(str(each).partition("=")[::2] for each in variables)
+
+
 def _data_mounts(service: Model) -> list[Model]:
     return [each for each in service.get("volumes") or () if each.get("source") and not each.get("read_only")]
 
 
 def _runs_server(service: Model, engine: _Engine, users_by_source: Mapping[str, int]) -> bool:
     """Return whether a service runs the engine on a mount. Backup services use the same images with other commands."""
-    command = " ".join(map(str, (*(service.get("entrypoint") or ()), *(service.get("command") or ()))))
+    parts = (service.get(key) or () for key in ("entrypoint", "command"))
+    command = " ".join(each if isinstance(each, str) else " ".join(map(str, each)) for each in parts).strip()
     starts_server = re.search(rf"(^|/|exec |-c |\.sh |[;&\n] *)({engine.program})(\s|$)", command)
     if "sentinel" in command or (command and not command.startswith("-") and not starts_server):
         return False
     image_name = re.split("[:@]", str(service.get("image")).rpartition("/")[2])[0]
     is_known = bool(starts_server or re.fullmatch(engine.image, image_name))
-    configured_directory = PurePosixPath(str(section(service, "environment").get("PGDATA")))
+    configured_directory = PurePosixPath(str(_environment(service).get("PGDATA")))
     for mount in _data_mounts(service):
         target = str(PurePosixPath(mount["target"]))
         if re.fullmatch(engine.own_directory, target) and (is_known or users_by_source[mount["source"]] == 1):
@@ -83,7 +89,7 @@ def _runs_server(service: Model, engine: _Engine, users_by_source: Mapping[str, 
 
 
 def _sqlite_files(service: Model) -> Iterator[str]:
-    for value in section(service, "environment").values():
+    for value in _environment(service).values():
         if match := _SQLITE_SETTING.fullmatch(str(value)):
             path = match[1] or match[2]
             if any(PurePosixPath(path).is_relative_to(each["target"]) for each in _data_mounts(service)):

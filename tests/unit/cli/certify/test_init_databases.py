@@ -1,0 +1,70 @@
+"""`init` lists the databases that it recognises, and `certify --check` validates `data.databases`."""
+
+from pathlib import Path
+
+import pytest
+
+from swarmdrill._internal.cli.main import main
+from swarmdrill._internal.pipeline.request.drill_file import read_drill
+
+CHECK = ["certify", "--check", "--stand-in"]
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("pytest.toml").write_text("[pytest]\n")
+
+
+def write_stack(services):
+    lines = [f"  {name}: {{{settings}}}" for name, settings in services.items()]
+    volumes = ", ".join(f"{name}: {{}}" for name in services)
+    Path("compose.yaml").write_text("\n".join(["services:", *lines, f"volumes: {{{volumes}}}"]), encoding="utf-8")
+
+
+def test_init_lists_servers_with_data_but_not_their_clients():
+    databases = {
+        "pg": "image: 'postgres:18', volumes: ['pg:/var/lib/postgresql']",
+        "moved": "image: postgis/postgis, environment: [PGDATA=/db/main], volumes: ['/srv/db:/db']",
+        "own": "image: 'registry.example:5000/db', command: --port=1, volumes: ['own:/var/lib/mysql/']",
+        "redis": "image: 'valkey/valkey:8', command: [sh, -c, 'exec valkey-server -'], volumes: ['redis:/data']",
+        "mongo": "image: bitnami/mongodb, volumes: ['mongo:/bitnami/mongodb']",
+        "notes": "image: notes, environment: ['URL=sqlite:////data/app.db?x=1'], volumes: ['notes:/data']",
+    }
+    others = {
+        "cache": "image: redis",
+        "dump": "image: postgres, command: 'pg_dump -U postgres', volumes: ['dump:/var/lib/postgresql/data']",
+        "copy": "image: restic/restic, volumes: ['pg:/var/lib/postgresql']",
+        "sentinel": "image: redis, command: redis-server --sentinel, volumes: ['sentinel:/data']",
+        "files": "image: redis/redisinsight, environment: [DB=/tmp/a.sqlite], volumes: ['files:/data']",
+        "stopped": "image: mysql, deploy: {replicas: 0}, volumes: ['stopped:/var/lib/mysql']",
+    }
+    write_stack(databases | others)
+    assert main(["init"]) == 0
+    listed = {each.service: each.sqlite for each in read_drill(Path("drill.yaml")).drill.data.databases}
+    assert listed == {f"app_{name}": None for name in databases} | {"app_notes": "/data/app.db"}
+
+
+@pytest.mark.parametrize(
+    ("setting", "error"),
+    [
+        ("data: {databases: [db]}", ""),
+        ("data: {databases: [{service: app_db, max_lag: 5m, admin: {user: root, password: 007}}]}", ""),
+        ("data: {databases: [bd]}", "do not use bd"),
+        ("data: {databases: [db, {service: db}]}", "duplicate entry: db"),
+        ("data: {databases: [{service: db, sqlite: app.db}]}", "absolute path"),
+        ("data: {databases: [{service: db, ignore: ['*.*']}]}", "must name something"),
+        ("data: {databases: [{service: db, admin: {password: a, password_file: /b}}]}", "not both"),
+        ("data: {databases: [{service: db, writter: false}]}", "writter"),
+        ("data: {queries: [{service: db, exec: a, name: x}, {service: db, exec: b, name: x}]}", "duplicate entry: x"),
+        ("rounds: 2\ndisasters: [new-machines]", "cannot be repeated"),
+    ],
+)
+def test_check(capsys, setting, error):
+    write_stack({"db": "image: postgres, volumes: ['db:/var/lib/postgresql/data']"})
+    drill = f"version: 1\nstack: compose.yaml\nbackup: [{{run: ls}}]\nrestore: [{{run: ls}}]\n{setting}\n"
+    Path("drill.yaml").write_text(drill, encoding="utf-8")
+    assert main(CHECK) == (2 if error else 0)
+    printed = capsys.readouterr().err
+    assert error in printed
+    assert error or "does not check these volumes" not in printed
