@@ -50,7 +50,6 @@ def set_up_three_drills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verd
     monkeypatch.setattr("swarmdrill._internal.commands.certify.certificate.document.datetime", clock)
     monkeypatch.setattr(programs, "run_in_foreground", job)
     monkeypatch.setattr(facts, "read_source_tree", lambda _: {"commit": "c0ffee", "clean": True})
-    monkeypatch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", lambda arguments, *_: arguments)
     monkeypatch.setattr("swarmdrill._internal.reports.allure.page.generate", lambda *_: Path("index.html"))
     return verdicts
 

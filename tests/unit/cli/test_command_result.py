@@ -30,11 +30,11 @@ def sessions(tmp_path, monkeypatch):
         os.write(1, b"progress\n")
         return fake_pytest_main(DrillVerdict.DOES_NOT)(arguments, plugins)
 
-    def record_settings(_arguments, _options, session_settings, *_):
+    def record_settings(_arguments, session_settings, *_):
         settings.append(session_settings)
 
     monkeypatch.setattr(pytest, "main", run)
-    monkeypatch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", record_settings)
+    monkeypatch.setattr("swarmdrill._internal.cli.launcher.job_arguments", record_settings)
     return settings
 
 

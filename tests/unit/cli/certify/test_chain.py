@@ -48,7 +48,6 @@ def certify(verdict: DrillVerdict, *options: str, during_run: Callable[[], objec
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pytest, "main", drill)
         # The real one looks for a repository above this directory.
-        patch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", lambda given, *_: given)
         main(["certify", "--key=ops.key", *options])
     return CERTIFICATE_ADAPTER.validate_json((REPORTS / files.CERTIFICATE_FILE).read_bytes())
 

@@ -65,7 +65,6 @@ def certify(tmp_path, monkeypatch, capsys):
 
     monkeypatch.chdir(tmp_path)
     (tmp_path / "pytest.toml").write_text("[pytest]\n")  # stops the search for settings in parent directories
-    monkeypatch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", lambda given, *_: given)
     return run
 
 

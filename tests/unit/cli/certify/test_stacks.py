@@ -15,7 +15,6 @@ import pytest
 
 from fakes.drilled.certified import fake_pytest_main
 from swarmdrill._internal.base.errors import ExitStatus
-from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
@@ -236,7 +235,6 @@ def test_lab_and_probe_settings_are_validated(drill_lines, status, expected, cap
 
 def test_substitutions_are_reported_and_a_later_check_leaves_the_certificate_alone(monkeypatch, capsys):
     run_init({"stack.yml": STACK_WITH_EXTERNAL_NEEDS})
-    monkeypatch.setattr(launcher, "pytest_arguments", lambda *_: [])
     monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     assert main(["certify", "--stand-in"]) == ExitStatus.GOOD
     terminal = capsys.readouterr().out

@@ -249,6 +249,7 @@ def test_two_good_rounds_pass(drill):
 def test_a_backup_that_breaks_after_the_restore_fails_the_second_round(drill):
     drill.skip_backups_from(AFTER_RESTORE)
     assert drill.run(rounds=3) == [FAIL, "writes-lost", "database-differs"]
+    assert drill.outcome.measured.rto is None
     assert all(each.text.startswith("round 2: ") for each in drill.outcome.reasons)
 
 

@@ -122,5 +122,5 @@ def test_files_belong_to_the_innermost_mount():
     mounts = tuple(ContainerMount("volume", name, target, writable=True) for name, target in targets.items())
     task = RunningContainer("id", "manager1", "db", "1", 0, mounts)
     stores = [Store("volume", name, "") for name in targets]
-    assert locate_files(task, ["/pg/data/*"], stores) == {"data": ["*"], "log": ["*"]}
-    assert locate_files(replace(task, mounts=mounts[:1]), ["/pg/data/*"], stores) == {"outer": ["data/*"]}
+    assert locate_files(task, ["/pg/data"], stores) == {"data": ["", "*"], "log": ["*"]}
+    assert locate_files(replace(task, mounts=mounts[:1]), ["/pg/data"], stores) == {"outer": ["data", "data/*"]}

@@ -133,6 +133,8 @@ def _run_further_rounds(progress: _Progress, disaster: DisasterName) -> None:
         progress.deployment = replace(progress.deployment, baseline=baseline)
         if run_backup(progress.deployment, len(journal.backups) + 1, download=True).has_leader:
             _destroy_and_restore(progress, disaster)
+        if without_warnings(journal.findings):  # the first round's recovery time would read as this round's
+            progress.measurements = replace(progress.measurements, rto=None)
         known_warnings = {each.key for each in journal.findings[:first_index]}
         journal.findings[first_index:] = [
             replace(each, text=message("round {number}: {why}", number=number, why=each.text))

@@ -130,7 +130,7 @@ def locate_files(task: RunningContainer, patterns: Sequence[str], stores: Collec
     """Turn patterns of paths in a container into patterns within its stores, by store name."""
 
     def within(mount: ContainerMount) -> Iterator[str]:
-        for pattern in patterns:
+        for pattern in (*patterns, *(f"{each}/*" for each in patterns)):  # a directory includes its contents
             if mount_holding(task, pattern) == mount:
                 yield pattern.removeprefix(mount.target).lstrip("/")
             elif fnmatchcase(mount.target, pattern):  # such as a volume for the log, inside the data directory
