@@ -64,3 +64,20 @@ def test_a_doubtful_value_gets_a_warning(check, start, doubtful, healthy, warnin
 def test_crlf_gets_a_warning_wherever_a_shell_reads_it(check, name, content, command, warns):
     Path(name).write_bytes(content)
     assert ("CRLF" in check(f"carry: [{name}]", command)) == warns
+
+
+@pytest.mark.parametrize(
+    ("lines", "warns"),
+    [
+        ([">", "# it's the check", "grep a b"], True),
+        ([">- # why", "test -e a # first", "&& test -e b"], True),
+        ([">", "set -euo pipefail", "test -e a"], True),
+        (["tar cf a \\", "/data"], True),
+        (["&copy 'tar cf a \\", "/data'"], True),
+        (["|", "set -e ", "# why", "tar cf a \\", "/data"], False),
+        (["> # why", "set -e;", 'grep "a # b', 'c" $#', "file # last"], False),
+        ([">", "# why", "", "tar cf a \\", "  /data"], False),
+    ],
+)
+def test_folding_gets_a_warning_if_the_shell_needs_the_line_break(check, lines, warns):
+    assert ("YAML joins these lines" in check("", "\n      ".join(lines))) == warns

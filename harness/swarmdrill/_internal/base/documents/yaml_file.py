@@ -23,6 +23,7 @@ _LINE_BREAKS = "\r\n\x85\u2028\u2029"
 _QUOTED_OR_COMMENT = re.compile(r""""(?:[^"\\]|\\.)*"|'[^']*'|\s#.*""")
 _BARE_TAG = re.compile(r"(?:&\S+\s+)?!\s")  # an anchor may come first
 _COMMENT = re.compile(r"[ \t]+#[^\n\0]*")  # PyYAML ends its buffer with NUL
+_MORE_ON_LINE = re.compile(r"[ \t]+\S")
 _BEFORE_VALUE = r"\s*(?:- +)*(?:[\w.-]+: +)?"  # indentation, list dashes and a key
 
 
@@ -177,6 +178,20 @@ class YamlFile:
         end = self._nodes[key_path].end_mark
         comment = _COMMENT.match(end.buffer or "", end.pointer)
         return comment.group() if comment and self.is_unquoted(key_path) else ""
+
+    def folded_lines(self, key_path: _KeyPath) -> Iterator[tuple[str, int]]:
+        """Yield each line of a value that YAML joins to the next one, with the offset in the value at which it ends."""
+        node = self._nodes[key_path]
+        source = (node.start_mark.buffer or "")[node.start_mark.pointer : node.end_mark.pointer]
+        source = re.sub(r"""\A(?:[&!]\S*\s+)*(?:[>|].*|["'])?""", "", source)  # the anchor, tag and header or quote
+        end = 0
+        for line in filter(None, map(str.strip, source.splitlines()[:-1])):
+            start = node.value.find(line, end)
+            if start < 0:  # the line has an escape sequence
+                return
+            end = start + len(line)
+            if _MORE_ON_LINE.match(node.value, end):
+                yield line, end
 
     def render_with_changes(self, changes: Mapping[_KeyPath, object]) -> str:
         """Return the document with new values at some paths. Other scalars keep their spelling and quotes."""

@@ -11,6 +11,8 @@ from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 
 _FREE_TEXT_KEYS = ("contains", "equals", "stdin", "name")
 _GROUPED_THOUSANDS = re.compile(r"[1-9]\d{0,2}\.\d{3}")
+_QUOTED = re.compile(r"""\\.|'[^']*'?|"(?:[^"\\]|\\.)*"?""")  # in a shell command; the last quote may still be open
+_NEEDS_LINE_BREAK = re.compile(r"set [-+]\w[-+\w ]*|.*\s\\")  # `set -e` would take the next line for its arguments
 _SHORTEST_LIKELY_AGE_SECONDS = 3600  # a smaller number without a unit probably counts minutes, hours or days
 
 
@@ -36,6 +38,25 @@ def _check_yaml(file: YamlFile) -> Iterator[tuple[FieldPath, Message]]:
                 field=field,
             )
             yield key_path, text
+        elif key_path[-1] in COMMAND_KEYS and _is_broken_by_folding(file, key_path):
+            text = message(
+                "{field}: YAML joins these lines into one, which changes the command. Write them below `{key}: |`.",
+                field=field,
+                key=key_path[-1],
+            )
+            yield key_path, text
+
+
+def _is_broken_by_folding(file: YamlFile, key_path: FieldPath) -> bool:
+    """Return whether YAML drops a line break that the shell needs: after a comment, a backslash or `set`."""
+    for line, end in file.folded_lines(key_path):
+        if _NEEDS_LINE_BREAK.fullmatch(line):
+            return True
+        if "#" in line:
+            joined_line = file.texts[key_path][:end].rpartition("\n")[2]
+            if re.search(r"(^|\s)#", _QUOTED.sub("_", joined_line)):
+                return True
+    return False
 
 
 def _is_cut_by_comment(file: YamlFile, key_path: FieldPath) -> bool:
