@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from swarmdrill._internal.commands.certify.scaffold import procedure
+from swarmdrill._internal.judge.observation import PROBE_SERVICE
 
 pytestmark = pytest.mark.skipif(not shutil.which("jq"), reason="needs jq")
 SCRIPTS = Path(procedure.__file__).with_name(procedure.DIRECTORY)
@@ -134,6 +135,7 @@ def test_tasks_stop_on_paused_nodes_before_docker_and_managers_start_first(swarm
 def test_an_unsafe_condition_is_refused_until_it_is_overridden(swarm, override, cause):
     cause(swarm)
     swarm.assert_refuses(f"--allow={override}", "backup")
+    assert override in swarm.output.splitlines()[-1]
     assert swarm.run("backup", f"--allow={override}") == 0, swarm.output
     assert swarm.run("restore", "--yes") == 0, swarm.output
 
@@ -141,6 +143,12 @@ def test_an_unsafe_condition_is_refused_until_it_is_overridden(swarm, override, 
 def test_a_finished_job_is_no_obstacle(swarm):
     swarm.service["Spec"]["Mode"] = {"ReplicatedJob": {}}
     swarm.task["Status"]["State"] = "complete"
+    assert swarm.run("backup") == 0, swarm.output
+
+
+def test_the_labs_probe_service_is_no_obstacle(swarm):
+    swarm.service["Spec"]["Name"] = PROBE_SERVICE
+    swarm.template["RestartPolicy"] = {"Condition": "none"}
     assert swarm.run("backup") == 0, swarm.output
 
 

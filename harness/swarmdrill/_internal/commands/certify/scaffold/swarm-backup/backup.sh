@@ -99,7 +99,7 @@ list_killed_services() {
 forget() { restic forget --quiet --tag="swarm-backup,$1" --group-by=tags "${@:2}" "${RETENTION[@]}"; }
 
 back_up() {
-    local swarm_id service status=0 refused="Nothing was changed, and no backup was made."
+    local swarm_id service status=0
     # `unlock` removes only the locks of dead processes. `snapshots` writes a lock, which tests the repository.
     { timeout --foreground 60 restic unlock && timeout --foreground 60 restic snapshots --latest=1; } > /dev/null ||
         fail "The repository $repository cannot be written to. Docker was not stopped."
@@ -110,10 +110,10 @@ back_up() {
     # Swarm goes on watching an update for some seconds after its last task has started.
     matches update "${ALLOW[@]}" || retry 30 no_update_runs || true
     on "$manager" api /services > "$spool/services.json"
-    { each_node survey && check_space; } || fail "$refused"
+    { each_node survey && check_space; } || give_up
     # tar names a stack file that is missing. That must not cost the backup of the data.
     tar -chf "$spool/stack-files.tar" --ignore-failed-read -C "$here/.." -- "${here##*/}" "${STACK_FILES[@]}"
-    { find_manager && make_plan "$spool/plan" && check_plan; } || fail "$refused"
+    { find_manager && make_plan "$spool/plan" && check_plan; } || give_up
     # The nodes are paused in the saved state too, so a restore needs this list.
     active_nodes > "$spool/plan/paused"
     if matches one-shot "${ALLOW[@]}"; then touch "$spool/plan/rerun"; fi

@@ -6,8 +6,13 @@ refuse() {
     if [[ ! $2 ]] || matches "$1" "${ALLOW[@]}"; then return 0; fi
     say "${2//$'\n'/, }: $3"
     say "  $4 To go on regardless, add --allow=$1."
+    refusals+="${refusals:+; }$1: ${2//$'\n'/, }"
     return 1
 }
+
+# The last line repeats the refusals, for alerts and reports that show only that line.
+refusals=''
+give_up() { fail "Nothing was changed, and no backup was made${refusals:+ ($refusals)}."; }
 
 check_swarm() {
     local members
@@ -37,8 +42,7 @@ check_anonymous_volumes() {
 }
 
 no_update_runs() {
-    on "$manager" api /services |
-        jq -e 'any(.UpdateStatus.State | IN("updating", "rollback_started")) | not' > /dev/null
+    list_services | jq -e 'any(.UpdateStatus.State | IN("updating", "rollback_started")) | not' > /dev/null
 }
 
 check_updates() {

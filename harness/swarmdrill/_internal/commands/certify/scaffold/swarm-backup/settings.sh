@@ -6,7 +6,7 @@ OVERRIDES=(update paused-node one-shot auto-remove rollback-loss low-space)
 check_encoding() {
     if [[ ! -f $1 ]] || ! grep -qE $'\r|^\xef\xbb\xbf' "$1"; then return 0; fi
     say "$1 has a carriage return or a byte order mark. Remove them with:"
-    printf '  sed -i %s %q\n' "'s/\\r//g; s/^\\xef\\xbb\\xbf//'" "$1" >&2
+    printf '  sed -i %s %q\n' "'s/\\r\\+\$//; s/\\r/\\n/g; s/^\\xef\\xbb\\xbf//'" "$1" >&2
     if grep -q $'^[^#]*RESTIC_PASSWORD=.*\r' "$1"; then
         say "A repository that was created with this file has the carriage return in its password."
         say "To open it, then write the line as RESTIC_PASSWORD='PASSWORD'\$'\\r'."
