@@ -15,11 +15,11 @@ def build_images():
     if os.geteuid():
         pytest.skip("the agent enters the containers' namespaces, which requires root")
 
-    def build(script):
+    def build(script, *arguments):
         path = ROOT / "tools" / "nightly" / "databases" / "images" / script
         with path.open() as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
-            subprocess.run([path], check=True, timeout=1200)
+            subprocess.run([path, *arguments], check=True, timeout=1200)
 
     build("build")
     return build

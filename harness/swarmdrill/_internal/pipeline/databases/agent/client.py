@@ -20,7 +20,7 @@ class Client:
     """A client that ends at its first error, and is started again by the next request.
 
     `explain` turns its error output into an exception. `greeting` is sent to each new process, and `ending` is the
-    request that prints END. Without `ending`, the caller recognises the end, and any error output is fatal.
+    request that prints END. A client that `survives_errors` is ended at its first line of error output.
     """
 
     def __init__(
@@ -29,11 +29,13 @@ class Client:
         explain: Callable[[str], DatabaseError],
         greeting: str = "",
         ending: str = "",
+        survives_errors: bool = False,
     ) -> None:
         self._start = start
         self._explain = explain
         self._greeting = greeting
         self._ending = ending
+        self._survives_errors = survives_errors
         self._process: subprocess.Popen[bytes] | None = None
 
     @property
@@ -66,7 +68,7 @@ class Client:
         unsent = request.encode(errors="surrogateescape")
         received, errors = bytearray(), b""
         sources = [stdout, stderr]
-        while sources and (self._ending or b"\n" not in errors):
+        while sources and not (self._survives_errors and b"\n" in errors):
             readable, writable, _ = select.select(sources, [stdin] if unsent else [], [], timeout)
             if not readable and not writable:
                 self.close()

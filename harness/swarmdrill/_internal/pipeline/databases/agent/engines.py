@@ -7,6 +7,7 @@ from contextlib import suppress
 from .adapter import Adapter
 from .containers import Container, find_container
 from .errors import Unavailable
+from .mongodb import MongoDB
 from .mysql import MySQL
 from .postgresql import PostgreSQL
 from .protocol import Detected, DetectRequest, Target
@@ -19,6 +20,7 @@ ADAPTERS: dict[str, type[Adapter]] = {
     "postgresql": PostgreSQL,
     "mysql": MySQL,
     "redis": Redis,
+    "mongodb": MongoDB,
     "sqlite": SQLite,
 }
 

@@ -59,7 +59,7 @@ def _select(client: Client, query: str) -> list[list[str]]:
     return [[unescape(value) for value in line.split("\t")] for line in client.ask(query)]
 
 
-class MySQL(Server):
+class MySQL(Server[Client]):
     programs = ("mysqld", "mariadbd")
     backup_tools = ("mariabackup", "mariadb-backup", "xtrabackup", "innobackupex", "mysqlbackup")
     default_port = 3306

@@ -84,7 +84,7 @@ def _writer_tables(client: Client) -> list[str]:
     )
 
 
-class PostgreSQL(Server):
+class PostgreSQL(Server[Client]):
     programs = ("postgres", "postmaster")
     backup_tools = ("pgbackrest", "wal-g", "pg_probackup", "pg_rman")
     default_port = 5432

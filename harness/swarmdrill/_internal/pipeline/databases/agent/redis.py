@@ -95,7 +95,7 @@ def _run(client: Client, *commands: str, timeout: float = SILENCE_SECONDS) -> li
     return [parse_reply(line) for line in lines]
 
 
-class Redis(Server):
+class Redis(Server[Client]):
     programs = ("redis-server", "valkey-server")
     default_port = 6379
 
@@ -158,7 +158,7 @@ class Redis(Server):
             for kind in ("cert", "key"):
                 command += [f"--{kind}", self._started_with(f"tls-{kind}-file") or ""]
         lost = Unavailable("the client has no connection to the server")
-        client = Client(partial(self.container.start, command, {}, self.user), lambda _: lost)
+        client = Client(partial(self.container.start, command, {}, self.user), lambda _: lost, survives_errors=True)
         self.clients.append(client)
         user = "" if login.user == "default" else _quoted(login.user)
         try:

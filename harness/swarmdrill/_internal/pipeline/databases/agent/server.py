@@ -8,13 +8,15 @@ from abc import ABC, abstractmethod
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import ClassVar
+from typing import ClassVar, Generic, TypeVar
 
 from .client import Client
 from .containers import Container
 from .errors import DatabaseError, Denied, Unavailable, WrongRoute
 from .processes import Endpoint, Process
 from .protocol import Account, Target
+
+Connection = TypeVar("Connection")
 
 
 @dataclass(frozen=True)
@@ -23,7 +25,7 @@ class Login:
     password: str = field(default="", repr=False)
 
 
-class Server(ABC):
+class Server(ABC, Generic[Connection]):
     """A server in a container, reached only through the sockets that its own process listens on."""
 
     programs: ClassVar[tuple[str, ...]]
@@ -83,11 +85,11 @@ class Server(ABC):
         """Return the database that the application most likely uses."""
 
     @abstractmethod
-    def connect(self, login: Login, endpoint: Endpoint, database: str) -> Client:
+    def connect(self, login: Login, endpoint: Endpoint, database: str) -> Connection:
         """Return a client that has logged in, to any database if none is named."""
 
     @abstractmethod
-    def try_write(self, client: Client) -> None:
+    def try_write(self, client: Connection) -> None:
         """Make a write that leaves nothing behind."""
 
     def _known_logins(self) -> list[Login]:
@@ -105,7 +107,7 @@ class Server(ABC):
         return Login(user, password or next(known, ""))
 
     @cached_property
-    def admin_access(self) -> tuple[Login, Endpoint, Client]:
+    def admin_access(self) -> tuple[Login, Endpoint, Connection]:
         """The most privileged account that logs in, with its way in and its client."""
         logins = self._known_logins()
         if self.target.admin != Account():
@@ -129,7 +131,7 @@ class Server(ABC):
         raise refusals[0]
 
     @property
-    def admin(self) -> Client:
+    def admin(self) -> Connection:
         return self.admin_access[2]
 
     @property
@@ -148,7 +150,7 @@ class Server(ABC):
         self.choices["application"] = login.user
         return login
 
-    def _connect_application(self) -> Client:
+    def _connect_application(self) -> Connection:
         """Log in through the container's network address, because images trust local clients without a password.
 
         An account that could never log in that way may use a local route.
@@ -170,7 +172,7 @@ class Server(ABC):
         raise refusals[0] if refusals else DatabaseError("the server does not listen on the network")
 
     @cached_property
-    def application_client(self) -> Client:
+    def application_client(self) -> Connection:
         return self._connect_application()
 
     def try_application(self, write: bool) -> None:
@@ -188,7 +190,7 @@ class Server(ABC):
                 client.close()
 
     @abstractmethod
-    def create_tables(self, client: Client) -> None:
+    def create_tables(self, client: Connection) -> None:
         """Create the writer's tables, if they are missing."""
 
     def directories_under(self, *roots: str) -> list[str]:

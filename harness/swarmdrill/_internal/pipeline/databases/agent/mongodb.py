@@ -1,0 +1,236 @@
+"""Read and write MongoDB."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import cached_property, partial
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from .adapter import DataFiles
+from .client import LOGIN_SECONDS, PROBE_SECONDS, Client
+from .contents import Collector, as_ranges, hash_of
+from .errors import DatabaseError, Denied, Forbidden, Missing, Unavailable
+from .mongodb_shell import SCRIPT, Session
+from .processes import Endpoint
+from .protocol import ROW, WRITER_NAME, WRITER_TABLES
+from .server import Login, Server
+
+_SYSTEM_DATABASES = ("admin", "config", "local")
+_FILES = (
+    "*.wt",
+    "WiredTiger*",
+    "journal",
+    "diagnostic.data",
+    "mongod.lock",
+    "storage.bson",
+    "_tmp",
+    ".mongodb",
+    ".dbshell",
+)
+_INDEX_DETAILS = ("v", "ns", "background", "textIndexVersion", "2dsphereIndexVersion")  # a restore may change these
+_WIRE_VERSION_5_0 = 13
+
+
+class MongoDB(Server[Session]):
+    programs = ("mongod",)
+    backup_tools = ("pbm-agent",)
+    default_port = 27017
+    _sessions = 0
+
+    def admin_logins(self) -> list[Login]:
+        setting = self.container.setting
+        user = setting("MONGO_INITDB_ROOT_USERNAME", "MONGODB_INITDB_ROOT_USERNAME", "MONGODB_ROOT_USER") or "root"
+        password = setting("MONGO_INITDB_ROOT_PASSWORD", "MONGODB_INITDB_ROOT_PASSWORD", "MONGODB_ROOT_PASSWORD")
+        return [Login(user, password), Login("")] if password else [Login("")]
+
+    def _bitnami_setting(self, name: str) -> str:
+        extra = self.container.setting(f"MONGODB_EXTRA_{name}S").replace(";", ",")
+        return self.container.setting(f"MONGODB_{name}") or extra.partition(",")[0]
+
+    def application_login(self) -> Login | None:
+        user = self._bitnami_setting("USERNAME")
+        return Login(user, self._bitnami_setting("PASSWORD")) if user else None
+
+    @property
+    def _named_database(self) -> str:
+        official = self.container.setting("MONGO_INITDB_DATABASE", "MONGODB_INITDB_DATABASE")
+        return self.target.database or official or self._bitnami_setting("DATABASE")
+
+    def find_database(self) -> str:
+        if self._named_database not in ("", *_SYSTEM_DATABASES):
+            return self._named_database
+        return max(self._databases(), key=lambda name: len(self._collections(name)), default="test")
+
+    @cached_property
+    def _shell(self) -> Client:
+        program = self.container.find_program(("mongosh", "mongo"), self.process)
+        command = [program, "--nodb", "--norc", "--quiet", "--eval", SCRIPT]
+        if not program.endswith("mongosh"):
+            command.append("--shell")
+        variables = {"MONGOSH_FORCE_DISABLE_TELEMETRY_FOR_TESTING": "1", "LC_ALL": "C"}
+        start = partial(self.container.start, command, variables, self.user)
+        return Client(start, lambda _: Unavailable("the shell ended without an answer"))
+
+    def connect(self, login: Login, endpoint: Endpoint, database: str) -> Session:
+        host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
+        address = f"{host}:{endpoint.port}" if endpoint.port else quote(host, safe="")
+        self._sessions += 1
+        session = Session(self._shell, self._sessions)
+        for source in dict.fromkeys(("admin", database or self._named_database or "admin")):
+            with suppress(Denied, Forbidden):
+                session.send(
+                    2 * LOGIN_SECONDS, address=address, user=login.user, password=login.password, source=source
+                )
+                if not login.user:
+                    session.find("admin", listCollections=1, nameOnly=True)
+                return session
+        raise Denied(f"user {login.user}: the login was refused" if login.user else "the server requires a login")
+
+    @cached_property
+    def _role(self) -> dict[str, Any]:
+        return self.admin.run("admin", isMaster=1)
+
+    @property
+    def _has_transactions(self) -> bool:
+        return "setName" in self._role and self._role["maxWireVersion"] >= _WIRE_VERSION_5_0
+
+    def _data_directory(self) -> str:
+        for path in map(Path, self.process.open_files()):
+            if path.name == "mongod.lock":
+                return str(path.parent)
+        return "/data/db"
+
+    def _databases(self) -> list[str]:
+        listed = self.admin.run("admin", listDatabases=1, nameOnly=True)["databases"]
+        return sorted(each["name"] for each in listed if each["name"] not in _SYSTEM_DATABASES)
+
+    def _collections(self, database: str) -> dict[str, dict[str, Any]]:
+        listed = {each["name"]: each for each in self.admin.find(database, listCollections=1)}
+        return {name: listed[name] for name in sorted(listed) if not name.startswith("system.") or name == "system.js"}
+
+    def read(self, collector: Collector) -> None:
+        reading, request = collector.reading, collector.request
+        reading.directory = self._data_directory()
+        reading.files = [f"{reading.directory}/{name}" for name in _FILES]
+        reading.transactions = self._has_transactions
+        reading.replica = not self._role["ismaster"]
+        if self._role.get("arbiterOnly"):
+            raise DatabaseError("the server is an arbiter, which has no data")
+        if reading.replica and self._role.get("primary") in (None, self._role.get("me")):
+            raise Unavailable("the replica set has no primary")
+        reading.writes = self._read_writes()
+        # Without an application's database, clients that log in to admin often keep their collections there.
+        for database in (*self._databases(), "admin") if request.contents or request.integrity else ():
+            if not collector.ignores(f"database {database}"):
+                with collector.examining(f"database {database}"):
+                    self._read_database(collector, database)
+        if request.contents:
+            with collector.examining("accounts"):
+                self._read_accounts(collector)
+            with suppress(Forbidden):
+                metrics = self.admin.run("admin", serverStatus=1)["metrics"]
+                if not metrics["document"]["updated"] and not metrics["document"]["deleted"]:
+                    for table in reading.tables:
+                        table.rewrites = 0
+
+    def _writer_tables(self) -> list[str]:
+        return [name for name in self._collections(self.database) if name in WRITER_TABLES]
+
+    def _read_writes(self) -> list[list[list[int]]]:
+        tables = self._writer_tables()
+        if not self._has_transactions or len(tables) < len(WRITER_TABLES):
+            return [as_ranges(each["_id"] for each in self.admin.find(self.database, find=name)) for name in tables]
+        both = [{"$set": {"first": True}}, {"$unionWith": tables[1]}]
+        snapshot = {"level": "snapshot"}
+        rows = self.admin.find(self.database, aggregate=tables[0], pipeline=both, cursor={}, readConcern=snapshot)
+        return [as_ranges(each["_id"] for each in rows if ("first" in each) == first) for first in (True, False)]
+
+    def _read_database(self, collector: Collector, database: str) -> None:
+        for collection, listed in self._collections(database).items():
+            is_view = listed["type"] == "view"
+            name = f"{'view' if is_view else 'collection'} {database}.{collection}"
+            if collector.ignores(name):
+                continue
+            collector.add_object(name, json.dumps(listed["options"], sort_keys=True))
+            if collector.request.contents and not is_view:
+                with collector.examining(name):
+                    self._read_collection(collector, database, collection, listed["options"])
+            if collector.request.integrity and listed["type"] == "collection":
+                with collector.examining(name, skip_as="integrity"):
+                    if not self.admin.run(database, validate=collection)["valid"]:
+                        collector.add_corrupt(name)
+
+    def _read_collection(self, collector: Collector, database: str, collection: str, options: dict[str, Any]) -> None:
+        lifetimes = {}
+        if "expireAfterSeconds" in options:
+            lifetimes[options.get("timeseries", {}).get("timeField", "_id")] = options["expireAfterSeconds"]
+        for index in self.admin.find(database, listIndexes=collection):
+            fields = list(index["key"])
+            settings = {key: value for key, value in index.items() if key not in _INDEX_DETAILS}
+            if index["name"] != "_id_":
+                definition = json.dumps([fields, settings], sort_keys=True)
+                collector.add_object(f"index {database}.{collection}.{index['name']}", definition)
+            if "expireAfterSeconds" in index:
+                lifetimes[fields[0]] = index["expireAfterSeconds"]
+
+        def records() -> Iterator[bytes]:
+            rows = self.admin.stream(database=database, command={"find": collection}, lifetimes=lifetimes)
+            for key, document, expiries in rows:
+                expires = min((max(int(each), 1) for each in expiries if each is not None), default=0)
+                yield ROW.pack(hash_of(ascii(key).encode()), hash_of(ascii(document).encode()), expires)
+
+        def count() -> int:  # the command `count` gives an estimate
+            counted = self.admin.find(database, aggregate=collection, pipeline=[{"$count": "n"}], cursor={})
+            return sum(each["n"] for each in counted)
+
+        collector.add_table(f"collection {database}.{collection}", records(), count)
+
+    def _read_accounts(self, collector: Collector) -> None:
+        for kind, collection in (("account", "system.users"), ("role", "system.roles")):
+            for each in self.admin.find("admin", find=collection, projection={"roles": 1, "privileges": 1}):
+                name = f"{kind} {each['_id']}"
+                privileges = [
+                    (sorted(privilege["resource"].items()), sorted(privilege["actions"]))
+                    for privilege in each.get("privileges", [])
+                ]
+                collector.add_object(name, sorted(privileges))
+                for role in each["roles"]:
+                    collector.add_object(f"grant of {role['db']}.{role['role']} to {each['_id']}", "", name)
+
+    def try_write(self, client: Session) -> None:
+        # The server checks the privilege and takes the lock, and then finds no such collection.
+        update = {"update": WRITER_NAME, "updates": [{"q": {"_id": 0}, "u": {"n": 0}}]}
+        client.send(PROBE_SECONDS, database=self.database, command=update)
+
+    def create_tables(self, client: Session) -> None:
+        for name in set(WRITER_TABLES) - set(self._writer_tables()):
+            client.run(self.database, create=name)
+
+    def start_writing(self, create: bool) -> None:
+        super().start_writing(create)
+        if len(self._writer_tables()) < len(WRITER_TABLES):
+            raise Missing("the writer's collections do not exist")  # an insert would create them
+
+    def write(self, number: int) -> bool:
+        session, document = self.application_client, {"_id": number}
+        if self._has_transactions:
+            session.send(database=self.database, transaction=WRITER_TABLES, document=document)
+        else:
+            first, last = WRITER_TABLES
+            session.run(self.database, insert=first, documents=[document])
+            session.run(self.database, insert=last, documents=[document], writeConcern={"fsync": True})
+        return True
+
+    def data_files(self) -> DataFiles:
+        return DataFiles(self.directories_under(self._data_directory()), r".*\.wt", r".*\.wt|WiredTigerLog\.\d+")
+
+    def in_backup_mode(self) -> bool:
+        return bool(self.admin.run("admin", currentOp=1).get("fsyncLock"))
+
+    def close(self) -> None:
+        with suppress(DatabaseError, OSError):  # there may be no shell
+            self._shell.close()
