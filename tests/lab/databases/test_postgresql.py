@@ -153,14 +153,18 @@ def test_tables_that_vanish_are_not_corrupt(start):
     database = start("postgresql")
     churn = "yes 'CREATE TABLE t (n serial PRIMARY KEY); SELECT pg_sleep(0.02); DROP TABLE t;' | psql"
     docker("exec", "--detach", database.id, "sh", "-c", churn)
-    for _ in range(25):
-        database.read_healthy()
+    for _ in range(12):
+        reading = database.read("contents", "integrity")
+        assert (reading.detail, reading.corrupt, reading.skipped) == ("", [], {})
+        assert "database postgres" in reading.objects
 
 
 @pytest.mark.nightly
-def test_standby_is_a_replica(start):
+def test_standby_is_a_replica_unless_it_was_the_primary(start):
     database = start("postgresql")
     database.shell("psql -c 'CREATE TABLE t ()'; touch $PGDATA/standby.signal")
+    as_primary = database.read().choices
     database.restart()
+    assert "read-only" in database.read("try_write", choices=as_primary).unusable
     reading = database.read("contents", "integrity", "try_write")
     assert (reading.replica, reading.unusable, list(reading.skipped)) == (True, "", ["integrity"])

@@ -69,12 +69,15 @@ def test_writer_never_fails_a_program_without_a_busy_timeout(database, journal):
 def test_only_copies_that_bypass_the_library_are_reported(start, tmp_path):
     database = start("sqlite")
     wait_for(lambda: database.read("contents").tables)
+    database.run("PRAGMA wal_checkpoint(TRUNCATE)")
     with database.writing() as writer:
         assert database.copier("cp /data/app.db /tmp") == "cp"
         assert database.copier("sqlite3 /data/app.db '.backup /data/copy'; cp /data/copy /tmp") == ""
         assert database.copier("sqlite3 /data/app.db '.timeout 900' 'BEGIN IMMEDIATE' '.shell cp -r /data /tmp'") == ""
         with database.watching() as report, closing(sqlite3.connect(database.volume / "app.db")) as connection:
             connection.execute("VACUUM INTO ?", (str(tmp_path / "copy"),))
+            with closing(sqlite3.connect(database.volume / "app.db")) as pooled:
+                pooled.execute("VACUUM INTO ?", (str(tmp_path / "second"),))
             database.read_healthy()
             writer.wait()
         assert (report.copied_by, report.written) == ("", True)

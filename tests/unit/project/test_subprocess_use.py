@@ -13,6 +13,8 @@ PACKAGE = ROOT / "harness" / "swarmdrill"
 PROGRAMS_MODULE = "_internal/base/programs.py"
 # `swarmdrill ssh` replaces its own process with ssh, which starts no subprocess.
 FILES_THAT_MAY_EXEC = {"_internal/cli/labs/ssh.py"}
+# The database agent runs on the nodes, where the rest of the package is not installed.
+AGENT = PACKAGE / "_internal/pipeline/databases/agent"
 # Standard library modules whose every use starts a process.
 PROCESS_MODULES = {
     "subprocess",
@@ -82,7 +84,8 @@ def find_process_starts(source: str) -> list[str]:
 
 
 def test_no_other_module_starts_programs() -> None:
-    starts_by_file = violations(PACKAGE.rglob("*.py"), find_process_starts)
+    host_files = [path for path in PACKAGE.rglob("*.py") if path.parent != AGENT]
+    starts_by_file = violations(host_files, find_process_starts)
     # Remove the files that are allowed to start processes. No other may remain.
     assert starts_by_file.pop(f"harness/swarmdrill/{PROGRAMS_MODULE}")
     for name in FILES_THAT_MAY_EXEC:

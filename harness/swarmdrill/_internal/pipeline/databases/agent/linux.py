@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import ctypes
 import os
 import struct
 from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import NamedTuple
+from contextlib import contextmanager, suppress
+from functools import cache
+from typing import Any, NamedTuple
 
 ACCESS, MODIFY, OPEN = 0x1, 0x2, 0x20
 # The process waits until the event is released.
@@ -19,13 +19,23 @@ _FAN_MARK_ADD, _FAN_MARK_REMOVE, _FAN_ALLOW = 1, 2, 1
 _PR_CAPBSET_DROP, _PR_SET_NO_NEW_PRIVS = 24, 38
 _AT_FDCWD = -100
 _EVENT = struct.Struct("=8xQii")
-_libc = ctypes.CDLL(None, use_errno=True)
 
 
-def _checked(result: int) -> int:
-    if result < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-    return result
+@cache
+def _libc() -> Any:
+    """Load the C library. Its functions raise OSError."""
+    import ctypes  # noqa: PLC0415 (importing the agent on the host loads no library)
+
+    def check(result: Any, *_: object) -> Any:
+        if result < 0:
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+        return result
+
+    libc = ctypes.CDLL(None, use_errno=True)
+    libc.fanotify_mark.argtypes = (ctypes.c_int, ctypes.c_uint, ctypes.c_uint64, ctypes.c_int, ctypes.c_char_p)
+    for function in (libc.setns, libc.prctl, libc.capset, libc.fanotify_init, libc.fanotify_mark):
+        function.errcheck = check
+    return libc
 
 
 @contextmanager
@@ -39,20 +49,20 @@ def descriptor(path: str) -> Iterator[int]:
 
 
 def join_namespace(namespace: int) -> None:
-    _checked(_libc.setns(namespace, 0))
+    _libc().setns(namespace, 0)
 
 
 def drop_privileges(uid: int, gid: int) -> None:
     """Become this user, so that the next program has no capabilities and can gain none, even as root."""
-    _checked(_libc.prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
+    _libc().prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
     os.setgroups([])
     os.setgid(gid)
-    capability = 0
-    while _libc.prctl(_PR_CAPBSET_DROP, capability, 0, 0, 0) == 0:
-        capability += 1
+    with suppress(OSError):  # after the kernel's last capability
+        for capability in range(64):
+            _libc().prctl(_PR_CAPBSET_DROP, capability, 0, 0, 0)
     os.setuid(uid)
     header = struct.pack("=Ii", 0x20080522, 0)  # version 3, this process
-    _checked(_libc.capset(header, bytes(24)))
+    _libc().capset(header, bytes(24))
 
 
 class FileEvent(NamedTuple):
@@ -66,7 +76,7 @@ class FileEvents:
 
     def __init__(self) -> None:
         flags = _FAN_CLOEXEC | _FAN_NONBLOCK | _FAN_CLASS_CONTENT | _FAN_UNLIMITED_QUEUE | _FAN_REPORT_TID
-        self._group = _checked(_libc.fanotify_init(flags, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK))
+        self._group = _libc().fanotify_init(flags, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
 
     def fileno(self) -> int:
         return self._group
@@ -78,7 +88,7 @@ class FileEvents:
         self._mark(_FAN_MARK_REMOVE, path, mask)
 
     def _mark(self, action: int, path: str, mask: int) -> None:
-        _checked(_libc.fanotify_mark(self._group, action, ctypes.c_uint64(mask), _AT_FDCWD, os.fsencode(path)))
+        _libc().fanotify_mark(self._group, action, mask, _AT_FDCWD, os.fsencode(path))
 
     def take(self) -> list[FileEvent]:
         """Return some of the waiting events. Each must be released."""

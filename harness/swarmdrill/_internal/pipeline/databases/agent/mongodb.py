@@ -99,7 +99,7 @@ class MongoDB(Server[Session]):
         return "setName" in self._role and self._role["maxWireVersion"] >= _WIRE_VERSION_5_0
 
     def _data_directory(self) -> str:
-        for path in map(Path, self.process.open_files()):
+        for path in map(Path, self.process.open_files().values()):
             if path.name == "mongod.lock":
                 return str(path.parent)
         return "/data/db"

@@ -82,6 +82,7 @@ function serve(request) {
 // mongosh's own prompt would compile each line, at many times the cost of a write.
 if (modern) {
   var buffer = Buffer.alloc(65536), pending = '', input = require('fs'), size;
+  for (var stream of [process.stdin, process.stdout]) stream._handle.setBlocking(true);
   while ((size = input.readSync(0, buffer)) > 0) {
     var requests = (pending + buffer.toString('latin1', 0, size)).split('\n');
     pending = requests.pop();

@@ -13,7 +13,7 @@ from .adapter import DataFiles
 from .client import END, LOGIN_SECONDS, PROBE_SECONDS, Client
 from .contents import Collector, as_ranges, records_from_hex, without_formatting
 from .errors import Corrupt, DatabaseError, Denied, Forbidden, Missing, Unavailable, WrongRoute
-from .mysql_catalog import quoted
+from .mysql_catalog import identifier
 from .processes import Endpoint
 from .protocol import WRITER_NAME, WRITER_TABLES
 from .server import Login, Server
@@ -132,7 +132,7 @@ class MySQL(Server[Client]):
         return plain and self._is_mariadb
 
     def _in(self, database: str, query: str) -> list[list[str]]:
-        return _select(self.admin, f"USE {quoted(database)};\n{query}")
+        return _select(self.admin, f"USE {identifier(database)};\n{query}")
 
     def _tables(self, database: str) -> list[list[str]]:
         return sorted(row for row in self._in(database, catalog.TABLES) if row[1] != "VIEW")
@@ -142,7 +142,7 @@ class MySQL(Server[Client]):
         reading.directory = self.directory
         reading.files = [f"{self.directory}/{name}" for name in catalog.FILES.split()]
         reading.transactions = True
-        reading.replica = self._variables["read_only"] != "OFF" or self._follows_another()
+        reading.replica = self.is_replica(self._variables["read_only"] != "OFF", self._follows_another())
         if self._variables.get("innodb_flush_log_at_trx_commit") in ("0", "2"):
             reading.lag = float(self._variables["innodb_flush_log_at_timeout"]) + 1
         if self.database:
@@ -188,7 +188,7 @@ class MySQL(Server[Client]):
                 and not collector.ignores(name)
             ):
                 with collector.examining(name):
-                    self._read_rows(collector, name, f"{quoted(database)}.{quoted(table)}", columns[table])
+                    self._read_rows(collector, name, f"{identifier(database)}.{identifier(table)}", columns[table])
 
     def _read_definitions(self, collector: Collector, database: str) -> None:
         rows = self._in(database, catalog.OBJECTS)
@@ -212,7 +212,7 @@ class MySQL(Server[Client]):
         # The server itself keeps AUTO_INCREMENT above the rows, but not MariaDB's sequences.
         for column in columns:
             if found := re.fullmatch(r"nextval\((`[^`]+`\.`[^`]+`)\)", column.default):
-                behind = f"next_not_cached_value <= (SELECT MAX({quoted(column.name)}) FROM {source})"
+                behind = f"next_not_cached_value <= (SELECT MAX({identifier(column.name)}) FROM {source})"
                 if self.admin.ask(f"SELECT 1 FROM {found[1]} WHERE increment >= 0 AND NOT cycle_option AND {behind};"):
                     collector.reading.counters_behind.append(f"sequence {found[1].replace('`', '')}")
 
@@ -231,7 +231,7 @@ class MySQL(Server[Client]):
             account = "@".join(parts)
             # An account that was restored without FLUSH PRIVILEGES is in the table, but missing here.
             with collector.examining(f"account {account}"):
-                lines = _select(self.admin, f"SHOW GRANTS FOR {'@'.join(map(quoted, parts))};")
+                lines = _select(self.admin, f"SHOW GRANTS FOR {'@'.join(map(identifier, parts))};")
                 collector.add_object(f"account {account}", "")
                 grants = defaultdict(set)
                 for subject, privileges in filter(None, (catalog.parse_grant(line) for (line,) in lines)):
@@ -256,7 +256,7 @@ class MySQL(Server[Client]):
             if table not in WRITER_TABLES and collector.ignores(name):
                 continue
             with collector.examining(name, skip_as="integrity"):
-                results = _select(self.admin, f"CHECK TABLE {quoted(database)}.{quoted(table)};")
+                results = _select(self.admin, f"CHECK TABLE {identifier(database)}.{identifier(table)};")
                 errors = " ".join(text for _, _, kind, text in results if kind.lower() == "error")
                 errors = errors.replace(f"'{database}.{table}'", "")
                 if _DAMAGE.search(errors) and not re.search("Lock wait|interrupted|Unknown storage engine", errors):
@@ -271,9 +271,9 @@ class MySQL(Server[Client]):
         if WRITER_TABLES[0] in tables:
             client.ask(f"BEGIN; INSERT INTO {WRITER_TABLES[0]} VALUES (-1); ROLLBACK;", PROBE_SECONDS)
             return
-        for table in map(quoted, tables):
+        for table in map(identifier, tables):
             with suppress(Forbidden):
-                column = quoted(_select(client, f"SHOW COLUMNS FROM {table};")[0][0])
+                column = identifier(_select(client, f"SHOW COLUMNS FROM {table};")[0][0])
                 client.ask(f"INSERT IGNORE INTO {table} ({column}) SELECT NULL FROM DUAL WHERE 0;", PROBE_SECONDS)
                 return
         client.ask(f"CREATE TABLE {WRITER_NAME} (n INT PRIMARY KEY); DROP TABLE {WRITER_NAME};", PROBE_SECONDS)
@@ -303,7 +303,7 @@ class MySQL(Server[Client]):
         with self.container.entered():
             if any(Path(self.directory).glob("*/*.cfg")):  # these exist during FLUSH TABLES ... FOR EXPORT
                 return True
-        table = f"{quoted(self.database or 'mysql')}.{WRITER_NAME}"
+        table = f"{identifier(self.database or 'mysql')}.{WRITER_NAME}"
         try:
             self.admin.ask(f"SET lock_wait_timeout = 0; LOCK TABLES {table} WRITE;")
         except Missing:

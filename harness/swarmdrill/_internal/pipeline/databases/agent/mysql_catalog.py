@@ -75,7 +75,7 @@ def without_comments(body: str) -> str:
     return re.sub(rf"(?s)({strings})|(?:#|--(?=\s))[^\n]*|/\*.*?\*/", lambda found: found[1] or "", body)
 
 
-def quoted(name: str) -> str:
+def identifier(name: str) -> str:
     return "`" + name.replace("`", "``") + "`"
 
 
@@ -84,11 +84,11 @@ def row_hash(columns: list[Column], function: str) -> str:
     values = []
     for name, data_type, *_ in columns:
         if data_type in ("tinyint", "smallint", "mediumint", "int", "bigint"):
-            values.append(f"IFNULL({quoted(name)}, _binary'')")
+            values.append(f"IFNULL({identifier(name)}, _binary'')")
         elif re.match("medium|long|json", data_type):  # together, these could exceed max_allowed_packet
-            values.append(f"IFNULL({function.format(quoted(name))}, _binary'')")
+            values.append(f"IFNULL({function.format(identifier(name))}, _binary'')")
         else:
-            values.append(f"QUOTE(CAST({quoted(name)} AS BINARY))")
+            values.append(f"QUOTE(CAST({identifier(name)} AS BINARY))")
     joined = f"CONCAT_WS(_binary',', {', '.join(values) or 0})"
     return f"LEFT({function.format(joined)}, 16)"
 

@@ -31,6 +31,7 @@ _PG_DIRECTORIES = (
     "commit_ts dynshmem log logical multixact notify replslot serial snapshots stat stat_tmp subtrans tblspc twophase "
     "wal xact"
 )
+_CATALOG_ATTEMPTS = 5
 # By the start of the SQLSTATE.
 _ERRORS: tuple[tuple[tuple[str, ...], type[DatabaseError], str], ...] = (
     (("XX001", "XX002"), Corrupt, "the data is corrupt"),
@@ -54,7 +55,7 @@ def explain(output: str) -> DatabaseError:
         code, text = found.groups()
         if code in ("58P01", "XX000") and _DAMAGE.match(text):
             return Corrupt(f"a data file is damaged (SQLSTATE {code})", code)
-        if text.startswith("could not open relation with OID"):
+        if text.startswith(("could not open relation with OID", "cache lookup failed")):
             return Missing("the table was dropped", code)
         for prefixes, kind, meaning in _ERRORS:
             if code.startswith(prefixes):
@@ -74,7 +75,11 @@ def explain(output: str) -> DatabaseError:
 
 
 def _select(client: Client, query: str) -> list[dict[str, Any]]:
-    return [json.loads(line) for line in client.ask(f"SELECT row_to_json(q) FROM ({query}) q;")]
+    """Query the catalogs. Functions like pg_get_indexdef ignore the snapshot, and fail if their object is dropped."""
+    for _ in range(_CATALOG_ATTEMPTS):
+        with suppress(Missing):
+            return [json.loads(line) for line in client.ask(f"SELECT row_to_json(q) FROM ({query}) q;")]
+    raise DatabaseError("objects were dropped during every attempt to list them")
 
 
 def _writer_tables(client: Client) -> list[str]:
@@ -161,8 +166,12 @@ class PostgreSQL(Server[Client]):
         names = (*_FILES, *_MORE_FILES, *(f"pg_{name}" for name in _PG_DIRECTORIES.split()))
         reading.files = [f"{self.directory}/{name}" for name in names] + self._linked_directories()
         reading.transactions = True
-        reading.replica = self.admin.ask("SELECT pg_is_in_recovery();") == ["t"]
-        if reading.replica and self.container.exists(f"{self.directory}/recovery.signal"):
+        in_recovery = self.admin.ask("SELECT pg_is_in_recovery();") == ["t"]
+        # A base backup that is restored with its standby.signal can end up following itself.
+        follows_another = "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'"
+        sends_nothing = "NOT EXISTS (TABLE pg_stat_replication)"
+        reading.replica = self.is_replica(in_recovery, bool(self.admin.ask(f"{follows_another} AND {sends_nothing};")))
+        if in_recovery and self.container.exists(f"{self.directory}/recovery.signal"):
             raise Unavailable("the server is still replaying its archive")
         if self.admin.ask("SHOW synchronous_commit;") == ["off"]:
             (delay,) = self.admin.ask("SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay';")

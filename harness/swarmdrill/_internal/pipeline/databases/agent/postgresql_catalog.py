@@ -24,7 +24,7 @@ schemas AS (
     FROM pg_namespace WHERE nspname !~ '^pg_' AND nspname <> 'information_schema'),
 relations AS (
   SELECT c.oid, relkind, relowner, relacl, relpersistence, relispopulated, relrowsecurity, relpartbound, relam,
-      prefix || relname AS path,
+      prefix || relname AS path, format('%I.%I', nspname, relname) AS source,
       CASE WHEN relkind IN ('v', 'm') THEN 'view ' WHEN relkind IN ('i', 'I') THEN 'index '
         WHEN relkind = 'S' THEN 'sequence ' WHEN relkind = 'c' THEN 'type ' ELSE 'table '
       END || prefix || relname AS name
@@ -108,7 +108,7 @@ UNION ALL SELECT format('default grants of %s in %s', pg_get_userbyid(defaclrole
 
 # Columns are sorted by name, because a restore can reorder inherited ones.
 TABLES = f"""{_SCOPE}
-SELECT name, r.oid::regclass::text AS source,
+SELECT name, source,
     (SELECT min(p.name) FROM pg_inherits JOIN relations p ON p.oid = inhparent WHERE inhrelid = r.oid) AS parent,
     (SELECT string_agg(quote_ident(attname), ',' ORDER BY attname)
       FROM pg_attribute WHERE attrelid = r.oid AND attnum > 0 AND NOT attisdropped) AS columns,
@@ -132,8 +132,8 @@ uses (counter, relation, position) AS (
 SELECT s.name, t.name AS parent, format(
     'SELECT last_value::numeric + is_called::int * %s %s FROM %s', seqincrement,
     format(CASE WHEN seqincrement > 0 THEN '<= (SELECT max(%I) FROM %s)' ELSE '>= (SELECT min(%I) FROM %s)' END,
-      attname, t.oid::regclass),
-    s.oid::regclass) AS is_behind
+      attname, t.source),
+    s.source) AS is_behind
   FROM uses JOIN pg_sequence ON seqrelid = counter JOIN relations s ON s.oid = counter
     JOIN relations t ON t.oid = relation JOIN pg_attribute ON attrelid = relation AND attnum = position
   WHERE NOT seqcycle AND t.relpersistence = 'p' AND t.relkind IN ('r', 'p')

@@ -64,12 +64,16 @@ class Process:
     def arguments(self) -> list[str]:
         return self.read("cmdline").rstrip("\0").split("\0")
 
-    def open_files(self) -> list[str]:
-        return [self.link(f"fd/{path.name}") for path in Path(f"/proc/{self.pid}/fd").iterdir()]
+    def open_files(self) -> dict[str, str]:
+        """Return the path behind each descriptor."""
+        try:
+            return {path.name: self.link(f"fd/{path.name}") for path in Path(f"/proc/{self.pid}/fd").iterdir()}
+        except OSError:
+            return {}
 
     def endpoints(self) -> list[Endpoint]:
         """Return where it listens: Unix sockets, then loopback, then the other addresses, each by port."""
-        inodes = {link[len("socket:[") : -1] for link in self.open_files() if link.startswith("socket:[")}
+        inodes = {link[len("socket:[") : -1] for link in self.open_files().values() if link.startswith("socket:[")}
         found = set()
         for fields in map(str.split, self.read("net/unix").splitlines()):
             if fields[6:7] and fields[6] in inodes and fields[3] == _UNIX_LISTEN and fields[-1].startswith("/"):

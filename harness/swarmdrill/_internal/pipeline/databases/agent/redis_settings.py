@@ -30,7 +30,7 @@ def find_settings(command: list[str], environment: Mapping[str, str], read: Call
     scripts = [read(word) if word.endswith(".sh") else word for word in command if re.search(r"\s|\.sh$", word)]
     for line in re.split(r"\n|&&|; ", "\n".join(scripts).replace("\\\n", " ")):
         words = _split(_SUBSTITUTION.sub(substitute, line))
-        variables.update(word.split("=", 1) for word in words if re.match(r"\w+=", word))
+        variables.update(word.partition("=")[::2] for word in words if re.match(r"\w+=", word))
         commands.append(words)
 
     options: list[list[str]] = []

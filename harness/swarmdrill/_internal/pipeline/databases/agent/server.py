@@ -193,6 +193,12 @@ class Server(ABC, Generic[Connection]):
     def create_tables(self, client: Connection) -> None:
         """Create the writer's tables, if they are missing."""
 
+    def is_replica(self, read_only: bool, follows_another: bool) -> bool:
+        """A server that was writable at first, and comes back read-only with no primary, is unusable instead."""
+        if read_only and not self.target.choices:
+            self.choices["role"] = "replica"
+        return follows_another or (read_only and "role" in self.choices)
+
     def directories_under(self, *roots: str) -> list[str]:
         with self.container.entered():
             return [directory for root in roots for directory, _, _ in os.walk(root)]

@@ -25,6 +25,7 @@ from .sqlite_files import HEADER_BYTES, Visitors, copy_database, write_blockers
 
 # The inner tables of full-text and spatial indexes, whose layout depends on the order of writes.
 _INDEX_TABLES = ("data", "idx", "docsize", "segments", "segdir", "stat", "node", "parent", "rowid")
+_READ_SIZES = (16, *(2**power for power in range(9, 17)))  # the change counter, or a page
 
 
 @contextmanager
@@ -160,7 +161,13 @@ class SQLite:
         if len(call) < 4:
             return True  # it was killed
         file, _, size = (int(argument, 16) for argument in call[1:4])
-        return size == HEADER_BYTES or "POSIX" in thread.read(f"fdinfo/{file}")
+        if size == HEADER_BYTES or "POSIX" in thread.read(f"fdinfo/{file}"):
+            return True
+        # The connections of one process share a lock, which shows under only one of their descriptors.
+        path = thread.link(f"fd/{file}")
+        return size in _READ_SIZES and any(
+            "POSIX" in thread.read(f"fdinfo/{number}") for number, each in thread.open_files().items() if each == path
+        )
 
     def in_backup_mode(self) -> bool:
         """Return whether one program holds a lock for the copy, for longer than a write takes."""

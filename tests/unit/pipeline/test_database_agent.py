@@ -1,0 +1,125 @@
+"""The parts of the database agent that need no server. tests/lab/databases covers the rest."""
+
+import ast
+import io
+import sys
+from pathlib import Path
+
+import pytest
+
+from swarmdrill._internal.pipeline.databases.agent import contents, mysql, mysql_catalog, postgresql, redis
+from swarmdrill._internal.pipeline.databases.agent.errors import Corrupt, DatabaseError, Forbidden, Missing, Unavailable
+from swarmdrill._internal.pipeline.databases.agent.protocol import ROW, ReadRequest, Target
+from swarmdrill._internal.pipeline.databases.agent.redis_settings import find_settings
+
+
+def collector(records, *ignore):
+    return contents.Collector(ReadRequest(Target("id", "engine", ignore=[*ignore]), contents=True), records)
+
+
+def test_agent_needs_only_python_3_9():
+    for path in Path(contents.__file__).parent.glob("*.py"):
+        nodes = list(ast.walk(ast.parse(path.read_bytes(), feature_version=(3, 9))))
+        modules = [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
+        modules += [node.module for node in nodes if isinstance(node, ast.ImportFrom) and node.level != 1]
+        assert {module.partition(".")[0] for module in modules} <= sys.stdlib_module_names
+
+
+def test_numbers_become_ranges():
+    assert contents.as_ranges([5, 1, 2, 2, 3]) == [[1, 3], [5, 5]]
+
+
+def test_digest_ignores_order_and_expiry_but_not_duplicates():
+    a, b, b_later = ROW.pack(1, 2**63 + 1, 0), ROW.pack(2, 2**63 + 7, 10), ROW.pack(2, 2**63 + 7, 11)
+    tables = [collector(io.BytesIO()).add_table("t", blocks, int) for blocks in ([a, b], [b_later + a], [a, b, b, b])]
+    assert tables[0].digest == tables[1].digest != tables[2].digest
+
+
+@pytest.mark.parametrize(
+    ("error", "corrupt", "skipped"), [(Corrupt, ["table t"], {}), (Missing, [], {}), (Forbidden, [], {"table t": "no"})]
+)
+def test_half_read_table_leaves_no_rows(error, corrupt, skipped):
+    def blocks():
+        yield ROW.pack(1, 2, 0)
+        raise error("no")
+
+    collected = collector(records := io.BytesIO())
+    with collected.examining("table t"):
+        collected.add_table("table t", blocks(), int)
+    assert (records.getvalue(), collected.reading.tables) == (b"", [])
+    assert (collected.reading.corrupt, collected.reading.skipped) == (corrupt, skipped)
+
+
+def test_ignored_table_takes_only_its_own_objects_along():
+    collected = collector(io.BytesIO(), "shop.log")
+    for table in ("log", "logins", "a_swarmdrill_writes"):
+        collected.add_object(f"index of {table}", "", f"table shop.{table}")
+    assert list(collected.reading.objects) == ["index of logins"]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "same"),
+    [
+        ("ANY ((ARRAY['a'::character varying])::text[])", "ANY (ARRAY[('a'::character varying)::text])", True),
+        ("SELECT 'y'::text", "SELECT 'y'::text AS text;", True),
+        ("a = 'x y'", "a = 'xy'", False),
+        ("a = '--' AND b > 1", "a = '--' AND b > 2", False),
+    ],
+)
+def test_only_formatting_is_ignored(first, second, same):
+    assert (contents.without_formatting(first) == contents.without_formatting(second)) == same
+
+
+@pytest.mark.parametrize(
+    ("engine", "output", "kind"),
+    [
+        (postgresql, "ERROR:  XX002: item order violated\nDETAIL: secret", Corrupt),
+        (postgresql, 'ERROR:  58P01: could not open file "base/5/16384": No such file or directory', Corrupt),
+        (postgresql, 'ERROR:  58P01: could not access file "$libdir/amcheck": No such file', DatabaseError),
+        (postgresql, "ERROR:  XX000: could not open relation with OID 16384", Missing),
+        (postgresql, 'ERROR:  22P02: invalid input syntax: "secret"', DatabaseError),
+        (postgresql, "psql: error: connection failed: FATAL:  the database system is starting up", Unavailable),
+        (mysql, "ERROR 1062 (23000) at line 1: Duplicate entry 'secret'", DatabaseError),
+        (mysql, "ERROR 1932 (42S02) at line 1: Table 'a.t' doesn't exist in engine", Corrupt),
+        (mysql, "ERROR 1146 (42S02) at line 1: Table 'a.t' doesn't exist", Missing),
+        (mysql, "ERROR 1030 (HY000) at line 1: Got error 28 from storage engine", DatabaseError),
+    ],
+)
+def test_errors_are_classified_without_their_rows(engine, output, kind):
+    error = engine.explain(output)
+    assert type(error) is kind
+    assert "secret" not in str(error)
+
+
+def test_redis_error_names_no_key():
+    assert redis.parse_reply(r'"ERROR","a,\"b",5') == ['"ERROR"', r'"a,\"b"', "5"]
+    with pytest.raises(Forbidden) as raised:
+        redis.parse_reply('ERROR,"NOPERM no permissions to access the secret key"')
+    assert "secret" not in str(raised.value)
+
+
+def test_grant_has_no_password_hash():
+    line = "GRANT SELECT ON `my\\_shop`.* TO `a`@`%` IDENTIFIED BY PASSWORD '*AB' WITH GRANT OPTION"
+    assert mysql_catalog.parse_grant(line) == ("on my_shop.*", ["SELECT", "WITH GRANT OPTION"])
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["redis-server", "--requirepass", "a b", "--save", ""],
+        ["redis-server", "--requirepass 'a b'"],
+        ["redis-server", "/redis.conf"],
+        ["sh", "-c", 'redis-server --requirepass "${PASSWORD:?unset}"'],
+        ["sh", "-c", 'redis-server --requirepass "$(cat $FILE)"'],
+        ["/start.sh"],
+    ],
+)
+def test_redis_password_is_found(command):
+    files = {
+        "/secret": "a b\n",
+        "/redis.conf": "# requirepass foobared\ninclude /more",
+        "/more": 'include /redis.conf\nrequirepass "a b"',
+        "/start.sh": 'P="`cat /secret`"\nexec redis-server \\\n --requirepass "$P"',
+    }
+    settings = find_settings(command, {"PASSWORD": "a b", "FILE": "/secret"}, lambda path: files.get(path, ""))
+    assert {words[1] for words in settings if words[0] == "requirepass"} == {"a b"}
