@@ -1,0 +1,87 @@
+"""Whole commands on a simulated swarm say what their verdict does not cover."""
+
+from dataclasses import replace
+
+import pytest
+
+from fakes.simulator.commands.packages import Packages
+from fakes.simulator.commands.probes import HttpProbes
+from fakes.simulator.commands.project import WEB, WEB_PROBE, simulated_project
+from fakes.simulator.state_directory import SWARM
+from swarmdrill._internal.base.errors import ExitStatus
+from swarmdrill._internal.cli import launcher
+from swarmdrill._internal.commands.certify.run import run_drill
+from swarmdrill._internal.judge.observation import TaskRun
+from swarmdrill._internal.observe.tasks import TaskReader
+
+STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
+BACKUP = [STOP, {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}, START]
+RESTORE = [STOP, {"run": f"rm -rf {SWARM} && cp -a /root/state {SWARM}"}, START]
+WORKER = {"image": "nginx:latest", "deploy": {"replicas": 1}}
+CRASH = TaskRun("task", "1", "manager1", seconds=1)
+
+
+@pytest.fixture
+def project(fake_time, tmp_path):
+    with simulated_project(fake_time, tmp_path, managers=1) as project:
+        project.write_stack({"web": WEB, "worker": WORKER})
+        project.write_drill({"backup": BACKUP, "restore": RESTORE})
+        yield project
+
+
+def certify(project):
+    """Run the drill's disaster without a pytest session, and return the exit status."""
+
+    def run_job(job, *_, **__):
+        (disaster,) = job.request.disasters
+        job.results.append(run_drill(job.request, disaster, project.cluster, project.cluster.client_machine))
+        return ExitStatus.GOOD
+
+    project.patch.setattr(launcher, "run_job", run_job)
+    return project.run("certify")
+
+
+def crash_worker(project, until_age=float("inf")):
+    """Show app_worker as crashing until its simulated task has this age."""
+    summarize = TaskReader.summarize_service
+
+    def with_crashes(reader, spec, *args, **options):
+        service = summarize(reader, spec, *args, **options)
+        if spec["Name"] == "app_worker" and service.longest_run < until_age:
+            return replace(service, running=(), crashed=(CRASH, CRASH), error="non-zero exit (1)")
+        return service
+
+    project.patch.setattr(TaskReader, "summarize_service", with_crashes)
+
+
+@pytest.mark.parametrize(("seconds", "verdict"), [(40, "restores"), (9999, "restores (never ran: app_worker)")])
+def test_certify_names_a_crashing_service_unless_it_starts_late(project, capsys, seconds, verdict):
+    crash_worker(project, seconds)
+    assert certify(project) == 0
+    assert f"✓ a procedure: {verdict}" in capsys.readouterr().out.splitlines()
+
+
+@pytest.mark.parametrize(
+    ("options", "status", "text"),
+    [((), 2, "non-zero exit (1)"), (("--allow-failing=worker",), 0, "GO, with assumptions")],
+)
+def test_upgrade_needs_an_excuse_for_a_crashing_service(project, capsys, options, status, text):
+    Packages(project)
+    HttpProbes(project.world)
+    project.handlers.reply("docker volume ls .*")
+    project.write_drill({"backup": BACKUP, "restore": RESTORE, "probes": [WEB_PROBE]})
+    crash_worker(project)
+    assert project.run("upgrade", "--from=26.1.5", "--to=28.5.2", "--drill=drill.yaml", *options) == status
+    assert text in "".join(capsys.readouterr())
+
+
+def test_pass_shows_a_guessed_role_and_an_error_of_the_restore(project, capsys):
+    pinned = WORKER | {"deploy": {"replicas": 1, "placement": {"constraints": ["node.hostname==manager1"]}}}
+    project.write_stack({"worker": pinned})
+    lab = {"nodes": {"manager1": {}}}
+    project.handlers.reply("echo ERROR: no role", "ERROR: no role\n")
+    project.write_drill({"lab": lab, "backup": BACKUP, "restore": [*RESTORE, {"run": "echo ERROR: no role"}]})
+    assert certify(project) == 0
+    lines = capsys.readouterr().out.splitlines()
+    assert "  assumes that manager1 is a manager" in lines
+    assert "  a restore step printed: ERROR: no role" in lines
