@@ -9,7 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 from fakes.drilled.upgrades import decide_outcome, successful_upgrade
-from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import mixed_versions
 from swarmdrill._internal.lab.swarm.replies import classify_reply
 
@@ -47,3 +48,12 @@ def test_a_paused_update_is_reported_with_the_task_error_and_the_drill_goes_on()
     upgrade = successful_upgrade()
     upgrade.steps[-1] = replace(upgrade.steps[-1], calls=calls)
     assert decide_outcome(upgrade).verdict == "go"
+
+
+@pytest.mark.parametrize(("error", "failed"), [(None, []), (ConditionNotMet(message("timeout")), ["promote"])])
+def test_accepted_command_fails_if_it_never_takes_effect(monkeypatch, error, failed):
+    monkeypatch.setattr(mixed_versions, "membership", Mock())
+    monkeypatch.setattr(mixed_versions, "join_token", Mock())
+    cluster = Mock(wait=Mock(side_effect=error))
+    calls = mixed_versions._run_membership_calls(cluster, spare=Mock(), manager=SimpleNamespace(name="a", address=""))
+    assert [each.name for each in calls if each.problem] == failed

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, NamedTuple
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,7 +18,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import comparison, rollback
 from swarmdrill._internal.commands.upgrade.outcome import RollbackResult
 from swarmdrill._internal.judge.attribution import difference_finding, timeout_finding
-from swarmdrill._internal.judge.reasons import Reason
+from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor, TimedWrite
 
@@ -57,6 +58,7 @@ def roll_back_from_backup(monkeypatch: pytest.MonkeyPatch, engine_version: str, 
     context = SimpleNamespace(
         monitor=monitor,
         cluster=None,
+        data_tracker=Mock(),
         step_runner=SimpleNamespace(runs=[]),
         journal=SimpleNamespace(backups=[SimpleNamespace(started_at=10, ended_at=20)]),
         requires_same_ids=True,  # the procedure restores the swarm's state, so it must undo the later writes
@@ -94,6 +96,21 @@ def test_rollback_fails_without_a_downgrade_or_an_effective_restore(
     result = roll_back_from_backup(monkeypatch, engine_version, restored_writes).result
     assert not result.works
     assert expected in result.found  # `found` describes what happened
+
+
+@pytest.mark.parametrize(("failures", "works"), [([], True), ([Reason(Cause.STEP_FAILED, message("tar"))], False)])
+def test_backup_that_fails_on_the_new_version_is_no_rollback(
+    failures: list[Reason], works: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(rollback, "back_up_for_rollback", lambda _: (RESTORE_POINT, failures))
+    monkeypatch.setattr(rollback, "wait_for_workload", lambda _: None)
+    monkeypatch.setattr(rollback.RollbackTester, "_downgrade", lambda _: "")
+    monkeypatch.setattr(rollback.RollbackTester, "_test_restore", lambda *_: [])
+    versions = {"manager1": "new"}
+    installer: Any = SimpleNamespace(cluster=cluster(machine("manager1")), engine_by_node=versions)
+    tester = rollback.RollbackTester(installer, fake_overload_guard(), original_engine="old", results=[])
+    assert tester.test_restore_of_post_upgrade_backup(1, versions) is works
+    assert [each.works for each in tester.results] == [works]
 
 
 def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:

@@ -181,3 +181,14 @@ def test_killed_manager_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(comparison, "require_healthy_isolated_lab", report_broken_lab)
     with pytest.raises(LabBroken):
         compare_after(lambda engine: engine.fail_with("Cannot connect to the Docker daemon"))
+
+
+@pytest.mark.parametrize("kind", [ObjectKind.SECRET, ObjectKind.CONFIG])
+@pytest.mark.parametrize(("version", "state"), [(4, "same"), (3, "changed")])
+def test_version_is_read_from_the_engines_document(kind: ObjectKind, version: int, state: str) -> None:
+    """`FakeEngine` also returns columns that were not requested, so it cannot show this."""
+    document = {"ID": "x1", "Spec": {"Name": "tls"}, "Version": {"Index": version}}
+    row = {column: read(document) for column, read in comparison.LIST_ENDPOINTS[kind].columns.items()}
+    listings = {"alpha": comparison.ManagerListing("n1", {kind: {"x1": row}})}
+    ((restored, _),) = comparison.compare_objects([StoredObject(kind, id="x1", name="tls", version=4)], listings)
+    assert restored.state == state

@@ -112,6 +112,13 @@ LIMITED_LAB_CASES = [
     case("skipped service has a query", "unknown", service=DOWN, expected=LACKS_IMAGE, query="no-task"),
     case("limited lab, service is down", "unknown not-serving", service=DOWN, limitations=[NO_IMAGE]),
     case("limited lab, volume is empty", "failed data-empty", volume="empty", limitations=[NO_IMAGE]),
+    case(
+        "limited lab explains only one of two failures",
+        "failed not-serving data-empty",
+        service=DOWN,
+        volume="empty",
+        limitations=[NO_IMAGE],
+    ),
     case("limited lab, too few rows", "failed query-mismatch", query="below-minimum", limitations=[NO_IMAGE]),
     case("limited lab, query fails", "unknown query-mismatch", query="failed", limitations=[NO_IMAGE]),
     case("limited lab, table is missing", "failed query-mismatch", query="no-table", limitations=[NO_IMAGE]),
