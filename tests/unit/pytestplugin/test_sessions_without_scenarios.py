@@ -320,3 +320,57 @@ def test_parallel_session_ignores_the_scenarios_in_a_virtual_environment(project
     (project / "env/lib/test_installed.py").write_text(SCENARIO)
     result = run_pytest(project, *LOAD_PLUGIN, "-n1", SWARMDRILL_CLAIMS="absent.toml")
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize("option", ["--ignore=drills", "--ignore-glob=*_ours.py"])
+def test_parallel_session_leaves_ignored_scenarios_alone(project: Path, option: str) -> None:
+    (project / "drills").mkdir()
+    (project / "drills/test_ours.py").write_text(SCENARIO)
+    result = run_pytest(project, *LOAD_PLUGIN, "-n1", option, SWARMDRILL_CLAIMS="absent.toml")
+    assert result.returncode == 0, result.stdout + result.stderr
+    result = run_pytest(project, *LOAD_PLUGIN, "-n1", option, "drills/test_ours.py", SWARMDRILL_CLAIMS="absent.toml")
+    assert "absent.toml cannot be read" in result.stderr, "pytest never ignores a file that is an argument"
+
+
+PLUGIN_WITH_PARAMETRIZED_FIXTURES = """
+import pytest
+
+@pytest.fixture(params=[1, 3])
+def size(request): return request.param
+
+@pytest.fixture
+def cluster(size): return size
+
+@pytest.fixture(params=["a", "b"])
+def stack(request): return request.param
+
+@pytest.fixture
+def trial(): return "theirs"
+"""
+TESTS_OF_THAT_PLUGIN = """
+import pytest
+
+def test_dependency(cluster): assert cluster in (1, 3)
+def test_parameters(stack): assert stack in ("a", "b")
+def test_dynamic(request): assert request.getfixturevalue("trial") == "theirs"
+
+class TestOverride:
+    @pytest.fixture
+    def trial(self, trial): return trial.upper()
+
+    def test_it(self, trial): assert trial == "THEIRS"
+"""
+
+
+def test_another_plugins_fixture_wins_however_it_is_requested(project: Path) -> None:
+    (project / "rival.py").write_text(PLUGIN_WITH_PARAMETRIZED_FIXTURES)
+    (project / "test_plain.py").write_text(TESTS_OF_THAT_PLUGIN)
+    result = run_pytest(project, "-p", "rival", *LOAD_PLUGIN)
+    assert "= 6 passed in" in result.stdout, result.stdout + result.stderr
+
+
+def test_scenario_keeps_our_fixture_beside_another_plugins(project: Path) -> None:
+    (project / "rival.py").write_text(PLUGIN_WITH_PARAMETRIZED_FIXTURES)
+    (project / "test_plain.py").write_text("import pytest" + SCENARIO.replace("(role)", "(role, cluster)"))
+    result = run_pytest(project, "-p", "rival", *LOAD_PLUGIN, "--collect-only", "-q")
+    assert re.findall(r"::test_ours\[(.*)\]", result.stdout) == ["leader", "follower"]

@@ -16,6 +16,7 @@ from swarmdrill._internal.pytestplugin.items import (
     needs_cluster,
     needs_document_procedure,
     prefer_other_plugins_fixtures,
+    rank_our_fixtures_last,
     required_capabilities,
     scenario_info_of,
     settings_for,
@@ -96,9 +97,14 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """Let other plugins' fixtures win a name clash, unless the test is a scenario."""
+    """Let other plugins' fixtures win a name clash, if this pytest did not allow `rank_our_fixtures_last`."""
     if not scenario_info_of(item):
         prefer_other_plugins_fixtures(item)
+
+
+@pytest.hookimpl(trylast=True)  # after pytest has created its fixture manager
+def pytest_sessionstart(session: pytest.Session) -> None:
+    rank_our_fixtures_last(session)
 
 
 # After all deselection; before reports are opened and the first scenario is set up.

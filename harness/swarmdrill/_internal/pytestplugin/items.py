@@ -5,6 +5,7 @@ A trial is one repetition under `--repeat`, a case is one parameter set, and a s
 
 import dataclasses
 import re
+from inspect import signature
 from typing import Any
 
 import pytest
@@ -115,6 +116,26 @@ def needs_document_procedure(item: pytest.Item) -> bool:
     function = getattr(item, "function", None)
     annotation = getattr(function, "__annotations__", {}).get(PROCEDURE_FIXTURE)
     return getattr(annotation, "__name__", annotation) == "DocumentProcedure"  # a class or a string
+
+
+def rank_our_fixtures_last(session: pytest.Session) -> None:
+    """Make any other fixture win over ours of the same name, except in scenarios.
+
+    Parameters, dependencies, overrides and `getfixturevalue` all follow from one lookup, for which pytest has no hook.
+    That lookup is private, so it is left alone if a release has changed it.
+    """
+    manager: Any = getattr(session, "_fixturemanager", None)
+    look_up = getattr(manager, "getfixturedefs", None)
+    if look_up is None or list(signature(look_up).parameters) != ["argname", "node"]:
+        return
+
+    def look_up_ranked(argname: str, node: Any) -> Any:
+        fixtures = look_up(argname, node)
+        if not fixtures or len(fixtures) == 1 or scenario_info_of(node):
+            return fixtures
+        return type(fixtures)(sorted(fixtures, key=_is_ours, reverse=True))  # pytest uses the last
+
+    manager.getfixturedefs = look_up_ranked
 
 
 def prefer_other_plugins_fixtures(item: pytest.Item) -> None:

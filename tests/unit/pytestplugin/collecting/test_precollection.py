@@ -24,3 +24,13 @@ def test_only_swarmdrills_decorator_is_recognized(
     file = tmp_path / "test_it.py"
     file.write_text(f'{import_line}\n\n@{decorator}(id="a", title="A")\ndef test_a(): ...\n')
     assert defines_scenario(file) is is_scenario
+
+
+@pytest.mark.parametrize(
+    ("arguments", "is_scenario"),
+    [('"a.feature", "A"', False), ('feature_name="a.feature", scenario_name="A"', False), ("**about", True)],
+)
+def test_mention_of_swarmdrill_does_not_make_a_scenario(tmp_path: Path, arguments: str, is_scenario: bool) -> None:
+    file = tmp_path / "test_it.py"
+    file.write_text(f'@scenario({arguments})\ndef test_a(): run("swarmdrill --version")\n')
+    assert defines_scenario(file) is is_scenario

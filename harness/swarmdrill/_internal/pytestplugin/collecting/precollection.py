@@ -133,8 +133,9 @@ def _decorator_aliases(tree: ast.Module) -> Iterator[str]:
 
 
 def _is_scenario(function: ast.FunctionDef, names: Set[str]) -> bool:
-    calls = [node.func for node in function.decorator_list if isinstance(node, ast.Call)]
-    return any(_last_name_part(call) in names for call in calls)
+    calls = [node for node in function.decorator_list if isinstance(node, ast.Call)]
+    keywords = {each.arg for call in calls if _last_name_part(call.func) in names for each in call.keywords}
+    return not keywords.isdisjoint({"id", None})  # pytest-bdd's `scenario` takes no id; None stands for `**arguments`
 
 
 def _last_name_part(node: ast.AST) -> str:
@@ -154,8 +155,20 @@ def _test_files(config: pytest.Config) -> Iterator[Path]:
             if "pyvenv.cfg" in names and not config.option.collect_in_virtualenv:  # it holds the built-in scenarios
                 subdirectories[:] = [name for name in subdirectories if name not in ("lib", "lib64")]
             subdirectories[:] = [name for name in subdirectories if not _matches_any(Path(directory, name), excluded)]
+            subdirectories[:] = [name for name in subdirectories if not _is_ignored(Path(directory, name), config)]
             files = [Path(directory, name) for name in names]
-            yield from (file for file in files if _matches_any(file, file_patterns))
+            yield from (file for file in files if _matches_any(file, file_patterns) and not _is_ignored(file, config))
+
+
+def _is_ignored(path: Path, config: pytest.Config) -> bool:
+    """Whether `--ignore` or `--ignore-glob` excludes the file or directory."""
+
+    def absolute(name: str | Path) -> str:
+        return os.path.normpath(config.invocation_params.dir / name)
+
+    if any(absolute(path) == absolute(name) for name in config.option.ignore or ()):
+        return True
+    return any(fnmatch(absolute(path), absolute(pattern)) for pattern in config.option.ignore_glob or ())
 
 
 def _matches_any(path: Path, patterns: Iterable[str]) -> bool:
