@@ -4,6 +4,7 @@ Both names act as one in the method resolution order. The lookup happens on ever
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import wraps
 from inspect import currentframe, getattr_static, isfunction, signature, unwrap
 from traceback import walk_stack
@@ -134,7 +135,18 @@ def _is_running(member: object, instance: object) -> bool:
     if code is None or not code.co_argcount:
         return False
     frames = (frame for frame, _ in walk_stack(currentframe()) if frame.f_code is code)
-    return any(frame.f_locals.get(code.co_varnames[0]) is instance for frame in frames)
+    # A decorator's wrappers all have the same code. Only their closures tell them apart.
+    expected = {**_closure_of(function), code.co_varnames[0]: instance}
+    return any(all(frame.f_locals.get(name) is value for name, value in expected.items()) for frame in frames)
+
+
+def _closure_of(function: Any) -> dict[str, object]:
+    original = unwrap(function)
+    values = {}
+    for name, cell in zip(original.__code__.co_freevars, original.__closure__ or (), strict=True):
+        with suppress(ValueError):  # the variable is not assigned yet
+            values[name] = cell.cell_contents
+    return values
 
 
 def _accepts(function: Any, args: Sequence[object], kwargs: Mapping[str, object]) -> bool:

@@ -228,3 +228,22 @@ def test_pickles_with_released_and_current_names_load(sample):
     current = pickle.dumps(sample.Frozen("a", 2), protocol=0)
     released = current.replace(b"seconds", b"took")
     assert pickle.loads(released) == pickle.loads(current) == sample.Frozen("a", 2)
+
+
+def test_override_runs_once_if_its_caller_has_the_same_decorator(sample):
+    def logged(method):
+        def wrapper(self, **keywords):  # without `functools.wraps`, so that both methods have the same code
+            return method(self, **keywords)
+
+        return wrapper
+
+    class Doubled(sample.Timer):
+        @logged
+        def describe(self):
+            return super().describe()
+
+        @logged
+        def more(self, *, by):
+            return 2 * self.extend(extra=by)
+
+    assert Doubled(2).describe() == "6 s"
