@@ -210,8 +210,26 @@ class TestPrecedence:
         (tmp_path / "drills").mkdir()
         assert ini_lookup(tmp_path / "drills")("swarmdrill_claims") == str(tmp_path / "claims.toml")
 
-    def test_unparsable_ini_file_is_reported(self, tmp_path: Path) -> None:
-        (tmp_path / "tox.ini").write_text("managers = 5\n")
+    @pytest.mark.parametrize(
+        ("name", "content", "managers"),
+        [
+            ("setup.cfg", b"[metadata]\nauthor = Ren\xe9\n", "5"),
+            ("setup.cfg", b"[flake8]\na = 1\nA = 2\n", "5"),
+            ("pyproject.toml", b"[project]\nname = {{ name }}\ndependencies = ['swarmdrill']\n", "5"),
+            ("pytest.ini", b"addopts = -x\n", None),  # it still ends the search
+        ],
+    )
+    def test_unparsable_file_without_our_settings_counts_as_empty(
+        self, tmp_path: Path, name: str, content: bytes, managers: str | None
+    ) -> None:
+        (tmp_path / "tox.ini").write_text("[pytest]\nswarmdrill_managers = 5\n")
+        (tmp_path / "shop").mkdir()
+        (tmp_path / "shop" / name).write_bytes(content)
+        assert ini_lookup(tmp_path / "shop")("swarmdrill_managers") == managers
+
+    @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+    def test_unparsable_ini_file_is_reported(self, tmp_path: Path, encoding: str) -> None:
+        (tmp_path / "tox.ini").write_text("swarmdrill_managers = 5\n", encoding=encoding)
         with pytest.raises(UsageProblem, match=r"tox\.ini cannot be read: "):
             ini_lookup(tmp_path)
 

@@ -27,7 +27,8 @@ _CONFIG_FILES = {
 def ini_lookup(directory: Path | None = None) -> Callable[[str], str | None]:
     """Return a key lookup for the file that pytest would use in `directory`, by default the project directory.
 
-    It uses only the first file with a pytest section, searching upwards. Raises UsageProblem if that one is unreadable.
+    It uses only the first file with a pytest section, searching upwards. Raises UsageProblem for an unreadable file
+    that may have swarmdrill's settings. Any other unreadable file counts as empty.
     """
     start = directory or locations.project_directory()
 
@@ -56,11 +57,19 @@ def _read_pytest_section(path: Path, tables: tuple[str, ...]) -> Mapping[str, An
         return None
     try:
         section = next(filter(None, (_read_table(path, name) for name in tables)), None)
-    except configparser.Error as problem:
-        error = message("{path} cannot be read: {problem}", path=path, problem=" ".join(str(problem).split()))
-        raise UsageProblem(error) from None
+    except UsageProblem:
+        if _may_have_settings(path):
+            raise
+        section = None
     # pytest.ini and pytest.toml count even if they are empty.
     return {} if section is None and "pytest." in path.name else section
+
+
+def _may_have_settings(path: Path) -> bool:
+    try:
+        return b"swarmdrill_" in path.read_bytes().replace(b"\0", b"").lower()  # UTF-16 pads ASCII with zeros
+    except OSError:
+        return True
 
 
 def _read_table(path: Path, name: str) -> Mapping[str, Any] | None:
@@ -70,5 +79,9 @@ def _read_table(path: Path, name: str) -> Mapping[str, Any] | None:
             table = table.get(part) if isinstance(table, dict) else None
         return table if isinstance(table, dict) else None
     parser = configparser.ConfigParser(interpolation=None)
-    parser.read_string(read_text(path))
+    try:
+        parser.read_string(read_text(path))
+    except configparser.Error as problem:
+        error = message("{path} cannot be read: {problem}", path=path, problem=" ".join(str(problem).split()))
+        raise UsageProblem(error) from None
     return parser[name] if parser.has_section(name) else None
