@@ -81,3 +81,14 @@ def test_crlf_gets_a_warning_wherever_a_shell_reads_it(check, name, content, com
 )
 def test_folding_gets_a_warning_if_the_shell_needs_the_line_break(check, lines, warns):
     assert ("YAML joins these lines" in check("", "\n      ".join(lines))) == warns
+
+
+@pytest.mark.parametrize("options", [[], ["--quiet"]])
+@pytest.mark.parametrize(
+    ("lines", "verdict"),
+    [("", "✓ drill.yaml: no problems found"), ("  workers:", "! drill.yaml: can run, but has warnings (1)")],
+)
+def test_the_verdict_counts_the_warnings(check, capsys, options, lines, verdict):
+    check(lines)
+    assert main(["certify", "--check", *options]) == ExitStatus.GOOD
+    assert capsys.readouterr().out.splitlines()[0] == verdict

@@ -38,6 +38,8 @@ def design(services, nodes=None):
     ("services", "node", "guess"),
     [
         ([pinned("node.hostname == worker1")], "worker1", "worker1 is a worker"),
+        ([pinned("node.hostname == worker1", volumes=SOCKET)], "worker1", "worker1 is a worker"),
+        ([pinned("node.hostname == ci-worker", volumes=SOCKET)], "worker1", "ci-worker is a worker"),
         ([pinned("node.hostname == manager1")], "manager1", "manager1 is a manager"),
         ([pinned("node.hostname == db")], "worker1", "db is a worker"),
         ([pinned("node.labels.db == yes")], "worker1", "the host with db=yes is a worker"),

@@ -25,7 +25,7 @@ from swarmdrill._internal.lab.workload.stuck_networks import STALE_INTERFACE_ERR
 from swarmdrill._internal.pipeline.context import Deployment, Journal
 from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, Step, Targets
+from swarmdrill._internal.pipeline.request.drill_file import Disaster, LabSection, Step, Targets
 
 # The machine's clock, which is far behind the host's. A log line's age must be measured by this clock.
 MACHINE_TIME = 1000
@@ -93,7 +93,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         cluster=machine,
         roles=SimpleNamespace(client=client, all_machines=(machine, client)),
         step_runner=SimpleNamespace(runs=runs, remarks=[]),
-        drill=SimpleNamespace(targets=Targets(), strict=False, judge=SimpleNamespace(accept=())),
+        drill=SimpleNamespace(targets=Targets(), strict=False, lab=LabSection(), judge=SimpleNamespace(accept=())),
         request=SimpleNamespace(stacks={}),
         journal=Journal(findings),
     )

@@ -155,7 +155,7 @@ def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) 
                 settings = with_custom_engine(settings, options)
             preflight, _procedure_paths = _run_preflight(drill, options, settings)
             preflight_by_file[path] = preflight
-            heading = message("✓ {file}: no problems found", file=path)
+            heading = summarize_checks({path: preflight}).verdict
             print(*map(languages.localized, [heading, *output.substitution_lines(preflight.substitutions)]), sep="\n  ")
     with all_problems.collect_problems():
         _require_unique_names(drills)

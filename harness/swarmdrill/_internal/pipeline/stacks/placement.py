@@ -29,7 +29,10 @@ def names_role(service: Model) -> bool:
     return any(each.key == ROLE for each in constraints_of(service))
 
 
-def _mounts_docker_socket(service: Model) -> bool:
+def _suggests_manager(service: Model) -> bool:
+    """Return whether a service mounts Docker's socket on a host whose name or labels do not call it a worker."""
+    if any("worker" in each.value.casefold() for each in host_selectors(service)):
+        return False
     return any(str(mount.get("source")).endswith("/docker.sock") for mount in service.get("volumes") or ())
 
 
@@ -104,7 +107,7 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
 
 def _placement_priority(service: Model) -> tuple[bool, bool, int]:
     """Rank a service by what it says about its host's role. The first one that names a host decides its node."""
-    return names_role(service), _mounts_docker_socket(service), len(constraints_of(service))
+    return names_role(service), _suggests_manager(service), len(constraints_of(service))
 
 
 def _candidates_for(service: Model, nodes: Nodes) -> list[str]:
@@ -112,7 +115,7 @@ def _candidates_for(service: Model, nodes: Nodes) -> list[str]:
     names = _names_by_preference(nodes)
     if names_role(service) or not host_selectors(service):
         return names
-    if _mounts_docker_socket(service):  # it probably uses the swarm's API, which only a manager serves
+    if _suggests_manager(service):  # it probably uses the swarm's API, which only a manager serves
         return sorted(names, key=lambda name: name.startswith("worker"))
     first_workers = sorted(lab_nodes(0, _SPREAD_WORKERS, {}), key=lambda name: len(nodes.get(name, {})))
     others = (name for name in names if name not in first_workers)
