@@ -46,7 +46,11 @@ def test_restored_dump_is_identical_and_each_loss_is_named(start_mongodb):
     restored.shell("mongorestore --archive", original.shell("mongodump --archive"))
     assert differences(before, restored.read_healthy()) == set()
     restored.run(";".join(LOSSES))
-    assert differences(before, restored.read("contents")) == set(LOSSES.values())
+    after = restored.read("contents")
+    assert differences(before, after) == set(LOSSES.values())
+    assert {f"rows of {table.name}" for table in after.tables if table.rewrites != 0} == {
+        name for name in LOSSES.values() if name.startswith("rows")
+    }
     assert sum(table.rows for table in restored.read("contents", "counts_only").tables) == 1204
 
 

@@ -16,7 +16,7 @@ from .contents import Collector, as_ranges, hash_of
 from .errors import DatabaseError, Denied, Forbidden, Missing, Unavailable
 from .mongodb_shell import SCRIPT, Session
 from .processes import Endpoint
-from .protocol import ROW, WRITER_NAME, WRITER_TABLES
+from .protocol import ROW, WRITER_NAME, WRITER_TABLES, Table
 from .server import Login, Server
 
 _SYSTEM_DATABASES = ("admin", "config", "local")
@@ -132,10 +132,18 @@ class MongoDB(Server[Session]):
             with collector.examining("accounts"):
                 self._read_accounts(collector)
             with suppress(Forbidden):
-                metrics = self.admin.run("admin", serverStatus=1)["metrics"]
-                if not metrics["document"]["updated"] and not metrics["document"]["deleted"]:
-                    for table in reading.tables:
-                        table.rewrites = 0
+                self._read_rewrites(reading.tables)
+
+    def _read_rewrites(self, tables: list[Table]) -> None:
+        """`top` counts operations, not documents, so only a count of 0 is a limit. It omits two commands."""
+        commands = self.admin.run("admin", serverStatus=1)["metrics"]["commands"]
+        if any(commands.get(name, {}).get("total") for name in ("findAndModify", "bulkWrite")):
+            return
+        totals = self.admin.run("admin", top=1)["totals"]
+        for table in tables:
+            usage = totals.get(table.name.removeprefix("collection "))
+            if usage and usage["update"]["count"] == usage["remove"]["count"] == 0:
+                table.rewrites = 0
 
     def _writer_tables(self) -> list[str]:
         return [name for name in self._collections(self.database) if name in WRITER_TABLES]

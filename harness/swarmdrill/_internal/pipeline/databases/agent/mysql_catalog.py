@@ -83,12 +83,12 @@ def row_hash(columns: list[Column], function: str) -> str:
     """Return SQL for 16 hexadecimal digits. `function` is like `MD5({})`."""
     values = []
     for name, data_type, *_ in columns:
-        if data_type in ("tinyint", "smallint", "mediumint", "int", "bigint"):
-            values.append(f"IFNULL({identifier(name)}, _binary'')")
-        elif re.match("medium|long|json", data_type):  # together, these could exceed max_allowed_packet
-            values.append(f"IFNULL({function.format(identifier(name))}, _binary'')")
-        else:
-            values.append(f"QUOTE(CAST({identifier(name)} AS BINARY))")
+        column = identifier(name)
+        if re.fullmatch("(medium|long)(text|blob)|json", data_type):  # together, these could exceed max_allowed_packet
+            column = function.format(column)
+        elif not re.fullmatch("(tiny|small|medium|big)?int|decimal|float|double|date.*|time.*", data_type):
+            values.append(f"IFNULL(LENGTH({column}), -1)")  # the value can be empty, or contain the separator
+        values.append(f"IFNULL(CAST({column} AS BINARY), _binary'')")
     joined = f"CONCAT_WS(_binary',', {', '.join(values) or 0})"
     return f"LEFT({function.format(joined)}, 16)"
 
