@@ -3,6 +3,7 @@
 import random
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -27,9 +28,16 @@ def draw_sample(paths: Sequence[Path], size: int, seed: int) -> list[Mutant]:
     operators = [provider[name]() for name in sorted(provider) if not provider[name].arguments()]
     places = [place for path in paths for place in _find_places(path, operators)]
     chance = random.Random(seed)
-    chosen = chance.sample(places, min(size, len(places)))
-    print(f"Seed {seed}: {len(chosen)} of {len(places)} places in {len(paths)} modules", flush=True)
-    return [_apply(chance.choice(changes), number) for number, changes in enumerate(chosen, 1)]
+    mutants: list[Mutant] = []
+    for changes in chance.sample(places, len(places)):
+        if len(mutants) >= size:
+            break
+        mutant = _apply(chance.choice(changes), number=len(mutants) + 1)
+        with suppress(SyntaxError):  # Cosmic Ray writes `if not name := value`, for example
+            compile(mutant.source, mutant.path, "exec")
+            mutants.append(mutant)
+    print(f"Seed {seed}: {len(mutants)} of {len(places)} places in {len(paths)} modules", flush=True)
+    return mutants
 
 
 def _parse(path: Path) -> list[Any]:

@@ -80,7 +80,6 @@ def _run_without_mutants(
 def _judge(mutant: Mutant, module: LiveModule, tests: Sequence[_Test], seconds: float) -> Result:
     if not tests:
         return Result(mutant.number, Status.UNREACHED, mutant.diff())
-    compile(mutant.source, mutant.path, "exec")  # a syntax error in the fork would count as a failed test
     selected = list(_select(mutant, tests, seconds))
     failed = _find_first_failure(selected, module, mutant.source)
     if failed is None:
