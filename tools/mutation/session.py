@@ -90,13 +90,17 @@ def _judge(mutant: Mutant, module: LiveModule, tests: Sequence[_Test], seconds: 
 
 
 def _select(mutant: Mutant, tests: Sequence[_Test], seconds: float) -> Iterator[_Test]:
-    """Yield the fastest and nearest tests until the time is used up. Nearer tests share more directory names."""
+    """Yield tests until the time is used up. The test files take turns, each with its fastest tests first.
 
-    def cost(test: _Test) -> float:
+    A file gets more time the more directory names it shares with the mutated module.
+    """
+    seconds_by_file = defaultdict[Path, float](float)
+    rank = {}
+    for test in sorted(tests, key=lambda each: each.seconds):
+        seconds_by_file[test.item.path] += test.seconds
         shared_names = {*mutant.path.parent.parts} & {*test.item.nodeid.split("/")}
-        return test.seconds / (1 + len(shared_names)) ** 2
-
-    for test in sorted(tests, key=cost):
+        rank[test] = seconds_by_file[test.item.path] / (1 + len(shared_names)) ** 2
+    for test in sorted(tests, key=rank.__getitem__):
         yield test
         seconds -= test.seconds
         if seconds <= 0:
