@@ -4,6 +4,7 @@ import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 from fakes.simulator import state_directory, wal
 from fakes.simulator.deviations import Deviation
@@ -36,6 +37,16 @@ class Container:
     task: wal.Object = field(default_factory=dict)
     # By the machine's clock, in seconds since the epoch.
     started: float = 0.0
+
+    @property
+    def mounts(self) -> list[dict[str, Any]]:
+        """Its mounts, as `docker inspect` shows them. A volume without a source is anonymous."""
+        mounts = []
+        for each in self.task["Spec"]["ContainerSpec"].get("Mounts", ()):
+            name = each["Source"] or hex_of(self.id, each["Target"], letters=64)
+            place = {"Name": name, "Source": volume_path(name)} if each["Type"] == "volume" else {"Source": name}
+            mounts.append({"Type": each["Type"], "Destination": each["Target"], "RW": not each["ReadOnly"], **place})
+        return mounts
 
     @property
     def process(self) -> int:

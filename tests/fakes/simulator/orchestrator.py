@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from ipaddress import ip_interface
 from typing import Any
 
-from fakes.simulator.daemon import IMAGE, Container, Daemon, time_at, volume_path
+from fakes.simulator.daemon import IMAGE, Container, Daemon, time_at
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.identity import hex_of, id_of
 from fakes.simulator.store import Store
@@ -155,9 +155,10 @@ class ReconcilePass:
             del engine.prepared[service["Spec"]["Name"]]
             container.id, container.registered = waiting[0].id, Deviation.PREPARED_TASKS_KEEP_NAMES in self.lies
         engine.containers[container.id] = container
-        for mount in spec["ContainerSpec"].get("Mounts", ()):
-            engine.volumes.add(mount["Source"])
-            engine.files.make_folder(volume_path(mount["Source"]))
+        for mount in container.mounts:
+            engine.files.make_folder(mount["Source"])
+            if mount["Type"] == "volume":
+                engine.volumes.add(mount["Name"])
         self._update_task(task, state="running", container=container.id)
 
     def _size(self, spec: Mapping[str, Any]) -> int:
@@ -265,6 +266,8 @@ class ReconcilePass:
 
 def _fits(node: Object, service: Object) -> bool:
     """Whether a node meets the service's placement constraints."""
+    if node["Spec"]["Availability"] == "drain":
+        return False
     known = {
         "node.id": node["ID"],
         "node.hostname": node["Description"]["Hostname"],

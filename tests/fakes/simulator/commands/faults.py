@@ -24,11 +24,12 @@ class BackupShell:
 
     def __init__(self, world: Simulation) -> None:
         self._world, self.daemon = world, world.daemons["manager1"]
+        self.storage, self.destination = self.daemon.files, DESTINATION
         self.write_error = ""  # the error of each write to the destination
         self.late_signals = 0  # the number of signals that will come after the script has ended
         self._trigger: dict[str, Any] | None = None
         self._events: dict[str, list[dict[str, object]]] = {name: [] for name in world.daemons}
-        self.daemon.files.make_folder(DESTINATION)
+        self.storage.make_folder(DESTINATION)
         add_transfer_commands(world.handlers)
         self._add_mount_commands()
         self._add_outage_commands()
@@ -48,31 +49,31 @@ class BackupShell:
 
     def names(self) -> list[str]:
         """List the destination."""
-        return self.daemon.files.names(DESTINATION)
+        return self.storage.names(self.destination)
 
     def read(self, name: str) -> str:
-        return self.daemon.files.read(f"{DESTINATION}/{name}").content.decode()
+        return self.storage.read(f"{self.destination}/{name}").content.decode()
 
     def write(self, name: str, text: str) -> None:
         """Write to the destination. A full disk leaves an empty file, and a signal half of the text."""
-        path, file = f"{DESTINATION}/{name}", File.of(text)
+        path, file = f"{self.destination}/{name}", File.of(text)
         self._require_writable()
-        self.daemon.files.write(path, File.of(""))
+        self.storage.write(path, File.of(""))
         if text and self.write_error:
             raise ShellError(self.write_error)
         if text:
-            self.daemon.files.write(path, file.cut(file.size // 2))
+            self.storage.write(path, file.cut(file.size // 2))
             self._reach("write", path=path, is_complete=False)
-            self.daemon.files.write(path, file)
+            self.storage.write(path, file)
 
     def rename(self, old: str, new: str) -> None:
         self._require_writable()
-        self.daemon.files.move(f"{DESTINATION}/{old}", f"{DESTINATION}/{new}")
+        self.storage.move(f"{self.destination}/{old}", f"{self.destination}/{new}")
 
     def delete(self, *names: str) -> None:
         self._require_writable()
         for name in names:
-            self.daemon.files.remove(f"{DESTINATION}/{name}")
+            self.storage.remove(f"{self.destination}/{name}")
 
     def stop_docker(self) -> None:
         self.daemon.stop(self._world.now)
@@ -101,7 +102,7 @@ class BackupShell:
         raise Killed if trigger["signal"] == signal.SIGKILL else ShellError("Terminated")
 
     def _add_mount_commands(self) -> None:
-        handlers, on_path = self._world.handlers, rf"path={DESTINATION}\n"
+        handlers, on_path = self._world.handlers, r"path=\S+\n"
         for script, error in (("room=.*", NO_SPACE), ("mount --bind .*", READ_ONLY), ("umount .*", "")):
             handlers.perform(on_path + script, lambda _, error=error: setattr(self, "write_error", error))
         handlers.add(on_path + "LC_ALL=C dd .*", lambda _: self.write_error)

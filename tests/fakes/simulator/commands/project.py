@@ -82,6 +82,8 @@ class Project:
         )
         vars(self.cluster.lab).update(id=plan.id, plan=lambda: plan, mark_not_reusable=lambda: None)
         self.handlers.reply(r"cat >> /etc/hosts; echo nameserver .*")
+        self.handlers.reply(r"set -e\n\[ -e .* install -d .*")  # a simulated task creates its own bind directories
+        self.handlers.reply(r"mkdir -p /opt/stacks/\S+; cat > \S+")  # the original Compose file is deployed
         self.patch = cleanup.enter_context(pytest.MonkeyPatch.context())
         self.patch.setattr(registry, "provider_of_lab", lambda _: self.provider)
         self.patch.setattr(launcher, "run_job", self._run_job)

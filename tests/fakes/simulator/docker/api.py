@@ -38,10 +38,7 @@ def list_containers(call: Call) -> str:
             "Labels": _labels(each),
             "State": "running",
             "Status": "Up",
-            "Mounts": [
-                {"Type": "volume", "Name": mount["Source"], "Destination": mount["Target"]}
-                for mount in each.task["Spec"]["ContainerSpec"].get("Mounts", ())
-            ],
+            "Mounts": each.mounts,
         }
         for each in call.daemon.containers.values()
         if each.task
@@ -61,10 +58,7 @@ def _inspected(container: Container) -> Object:
         "Created": started,
         "Config": {"Labels": _labels(container)},
         "State": {"Status": "running", "Pid": container.process, "StartedAt": started},
-        "Mounts": [
-            {"Source": volume_path(each["Source"]), "Destination": each["Target"]}
-            for each in container.task["Spec"]["ContainerSpec"].get("Mounts", ())
-        ],
+        "Mounts": container.mounts,
         "HostnamePath": f"/var/lib/docker/containers/{container.id}/hostname",
         "NetworkSettings": {"Networks": {id_: {"NetworkID": id_, "IPAddress": container.address} for id_ in networks}},
     }

@@ -78,7 +78,8 @@ def update_node(call: Call) -> str:
     labels = dict(node["Spec"]["Labels"]) | dict(word.split("=", 1) for word in call.options.get("label-add", ()))
     for gone in call.options.get("label-rm", ()):
         labels.pop(gone, None)
-    call.change(("node", node["ID"], {**node, "Spec": {**node["Spec"], "Labels": labels}}))
+    spec = {**node["Spec"], "Labels": labels, "Availability": call.option("availability", node["Spec"]["Availability"])}
+    call.change(("node", node["ID"], {**node, "Spec": spec}))
     return call.words[0]
 
 

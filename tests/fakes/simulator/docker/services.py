@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from ipaddress import ip_interface, ip_network
 from typing import Any
 
-from fakes.simulator.daemon import IMAGE, Container, volume_path
+from fakes.simulator.daemon import IMAGE, Container
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.docker.client import Call, NotSimulated, Refused, command
 from fakes.simulator.docker.objects import allocated_objects, find_object, new_metadata
@@ -291,9 +291,9 @@ def _query(call: Call, container: Container) -> tuple[bytes, str]:
         case ["echo", word]:
             return f"{word}\n".encode(), ""
         case ["cat", *paths]:
-            (mount,) = container.task["Spec"]["ContainerSpec"]["Mounts"]
+            (mount,) = container.mounts
             files = call.daemon.files
-            on_disk = [volume_path(mount["Source"]) + path.removeprefix(mount["Target"]) for path in paths]
+            on_disk = [mount["Source"] + path.removeprefix(mount["Destination"]) for path in paths]
             output = b"".join(files.read(path).content for path in on_disk if path in files)
             return output, "" if all(path in files for path in on_disk) else "cat: No such file or directory"
     raise NotSimulated(call.stdin)

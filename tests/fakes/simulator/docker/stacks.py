@@ -54,9 +54,9 @@ def deploy(call: Call) -> str:
         container = {"Image": about["image"], "Env": [], "Secrets": [], "Configs": mounted}
         template = {"ContainerSpec": container, "Networks": [{"Target": default}], "ForceUpdate": 0}
         if volumes := about.get("volumes"):
-            container["Mounts"] = [
-                {"Type": "volume", "Source": f"{name}_{one['source']}", "Target": one["target"]} for one in volumes
-            ]
+            container["Mounts"] = [_mount(name, one) for one in volumes]
+        if policy := about["deploy"].get("restart_policy"):
+            template["RestartPolicy"] = {"Condition": policy["condition"]}
         if placement := about["deploy"].get("placement"):
             template["Placement"] = {"Constraints": placement["constraints"]}
         mode = {"Replicated": {"Replicas": about["deploy"]["replicas"]}}
@@ -67,6 +67,19 @@ def deploy(call: Call) -> str:
         existing = [candidate for candidate in call.store.all("service") if candidate["Spec"]["Name"] == spec["Name"]]
         replace_spec(call, existing[0], spec) if existing else add_service(call, spec)
     return ""
+
+
+def _mount(stack: str, mount: Mapping[str, object]) -> dict[str, object]:
+    """Convert a mount in Compose's long syntax."""
+    source = mount.get("source", "")
+    if source and mount["type"] == "volume":
+        source = f"{stack}_{source}"
+    return {
+        "Type": mount["type"],
+        "Source": source,
+        "Target": mount["target"],
+        "ReadOnly": bool(mount.get("read_only")),
+    }
 
 
 def _port(port: Mapping[str, object]) -> dict[str, object]:

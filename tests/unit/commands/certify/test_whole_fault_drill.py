@@ -10,6 +10,9 @@ import pytest
 
 from fakes.simulator.commands.faults import DESTINATION, BackupShell
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, simulated_project
+from fakes.simulator.commands.servers import use_server
+from fakes.simulator.commands.volumes import VolumeFiles
+from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import File, ShellError
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.orchestrator import SERVICE
@@ -48,9 +51,10 @@ def fail(shell):
 class FaultDrill:
     def __init__(self, project):
         self.project, self.shell = project, BackupShell(project.world)
-        self.report = {}
+        self.services, self.report = {"db": DATABASE}, {}
+        VolumeFiles(project.world)
 
-    def run(self, *faults, backup=backup, restore=restore, query=USERS_QUERY, more_steps=(), **settings):
+    def run(self, *faults, backup=backup, restore=restore, data=(), more_steps=(), **settings):
         """Return the exit code, followed by the ids of the findings."""
         numbers = count(1)
 
@@ -62,9 +66,9 @@ class FaultDrill:
             "keep": [DESTINATION],
             "backup": [self.shell.step(backup), *more_steps],
             "restore": [self.shell.step(restore)],
-            "data": {"change": [self.shell.step(change)], "queries": [query]},
+            "data": {"change": [self.shell.step(change)], "queries": [USERS_QUERY], **dict(data)},
         }
-        self.project.write_stack({"db": DATABASE})
+        self.project.write_stack(self.services)
         self.project.write_drill(defaults | settings)
         status = self.project.run("certify", *(f"--fault={each}" for each in faults))
         self.report = (self.project.read_report("certificate.json") or {}).get("faults", {})
@@ -376,7 +380,9 @@ def test_lab_that_did_not_stay_isolated_gives_no_verdict(drill):
 
 @pytest.mark.parametrize(("strict", "status"), [(False, 0), (True, 3)])
 def test_unproven_data_gives_no_verdict_only_in_strict_mode(drill, strict, status):
-    assert drill.run("destination-down", query={"service": "db", "exec": "echo ok"}, strict=strict) == [status]
+    assert drill.run("destination-down", data={"queries": [{"service": "db", "exec": "echo ok"}]}, strict=strict) == [
+        status
+    ]
     assert drill.report["unproven"] == ["volume app_data"]
 
 
@@ -389,3 +395,124 @@ def test_stack_that_does_not_start_is_a_bad_request(drill):
     drill.shell.daemon.rejected_services["app_db"] = "invalid mount config"
     assert drill.run("destination-down") == [2]
     assert drill.report == {}
+
+
+@pytest.mark.parametrize("kind", ["sftp", "s3"])
+def test_correct_procedure_passes_the_faults_of_a_server(drill, kind):
+    faults = ("destination-full", "destination-down", "backup-damaged")
+    assert drill.run(*faults, keep=[], servers=use_server(drill.project, drill.shell, kind)) == [0]
+    assert [drill.results(each) for each in faults] == [{"holds"}] * 3
+
+
+@pytest.mark.parametrize("kind", ["sftp", "s3"])
+def test_last_good_backup_on_a_server_must_survive(drill, kind):
+    servers = use_server(drill.project, drill.shell, kind)
+    assert drill.run("destination-full", backup=delete_first, keep=[], servers=servers) == [1, "last-backup-lost"]
+
+
+@pytest.mark.parametrize("fault", ["destination-full", "destination-down"])
+def test_upload_that_passes_a_faulty_server_gives_no_verdict(drill, fault):
+    def bypass_the_fault(shell):
+        shell.storage.write(f"{shell.destination}/dump", File.of(dump(shell)))
+
+    servers = use_server(drill.project, drill.shell, "s3")
+    assert drill.run(fault, backup=bypass_the_fault, keep=[], servers=servers) == [3]
+
+
+@pytest.mark.parametrize(("read_only", "reason"), [(False, "A running container has mounted /backup"), (True, "")])
+def test_destination_that_a_container_can_write_to_is_not_mounted_over(drill, read_only, reason):
+    mount = {"type": "bind", "source": f"{DESTINATION}/logs", "target": "/logs", "read_only": read_only}
+    drill.services["agent"] = DATABASE | {"volumes": [mount]}
+    assert drill.run("destination-down", "killed", external={"binds": [mount["source"] + "/"]}) == [0]
+    assert drill.not_checked == reason
+
+
+@pytest.mark.parametrize(("keep", "reason"), [([], "no keep path"), (["/var/lib/docker/volumes"], "holds live data")])
+def test_backup_whose_files_are_unknown_is_only_partly_checked(drill, keep, reason):
+    assert drill.run("destination-full", "service-down", "backup-damaged", keep=keep) == [0]
+    assert drill.results("service-down") == {"holds", "not-checked"}
+    assert drill.results("destination-full") == drill.results("backup-damaged") == set()
+    assert reason in drill.not_checked
+
+
+@pytest.mark.parametrize("data", [{"volumes": ["data"]}, {}], ids=["listed files", "unlisted volume"])
+def test_service_with_a_volume_is_taken_down_without_a_query(drill, data):
+    def exit_0_if_down(shell):
+        if any(each.labels[SERVICE] == "app_db" for each in shell.daemon.containers.values()):
+            backup(shell)
+
+    status, *findings = drill.run("service-down", backup=exit_0_if_down, data=data | {"queries": []})
+    assert status == 1
+    assert "false-success" in findings
+
+
+@with_worker
+def test_service_that_swarm_could_move_away_from_its_data_is_not_taken_down(drill):
+    drill.services["db"] = DATABASE | {"deploy": {"replicas": 2}}
+    drill.project.world.daemons["worker1"].files.write(USERS_FILE, File.of("bob"))
+    disaster = {"name": "deleted", "run": f"rm {USERS_FILE}", "on": "manager1"}
+    assert drill.run("destination-down", "service-down", "node-down", disasters=[disaster]) == [0]
+    assert drill.not_checked.count("Pin the service to its node") == 2
+
+
+@with_worker
+def test_node_that_the_managers_still_list_as_ready_gives_no_verdict(drill):
+    drill.project.world.deviations.add(Deviation.ALL_IS_WELL)
+    assert drill.run("node-down") == [3]
+    assert "still listed as ready" in drill.unknown_causes
+
+
+@pytest.mark.parametrize("command", ["service scale app_db=0", "node update --availability=drain manager1"])
+def test_swarm_is_repaired_for_the_next_fault(drill, command):
+    def stop_on_error(shell):
+        if shell.write_error:
+            drill.project.docker(command)
+        backup(shell)
+
+    assert drill.run("destination-down", "killed", backup=stop_on_error) == [1, "left-down-after-fault"]
+    assert drill.results("killed") == {"holds"}
+
+
+def test_swarm_that_cannot_be_repaired_ends_the_drill(drill):
+    def remove_on_error(shell):
+        if shell.write_error:
+            drill.project.docker("service rm app_db")
+        backup(shell)
+
+    assert drill.run("destination-down", "killed", backup=remove_on_error) == [1, "left-down-after-fault"]
+    assert "could not be repaired after destination-down" in drill.not_checked
+
+
+def test_service_that_swarm_does_not_restart_is_restarted_after_its_outage(drill):
+    drill.services["db"] = DATABASE | {"deploy": DATABASE["deploy"] | {"restart_policy": {"condition": "on-failure"}}}
+    restarts = []
+    drill.project.handlers.add("docker service update .*--force .*app_db", restarts.append)
+    drill.run("service-down")
+    assert len(restarts) == 2, "once after the outage, and once after the restore of its backup"
+
+
+def test_damage_is_aimed_at_the_newest_backup_after_a_missed_signal(drill):
+    def restart_and_add(shell):
+        shell.stop_docker()
+        shell.start_docker()
+        shell.storage.write(f"{DESTINATION}/{len(shell.names())}", File.of(dump(shell)))
+
+    drill.shell.late_signals = 1
+    drill.run("killed", "backup-damaged", backup=restart_and_add, restore=restore_newest_complete)
+    assert drill.report["trials"][-1]["effect"].startswith("/backup/2 ")
+    assert drill.results("backup-damaged") == {"holds"}
+
+
+def test_repair_restarts_a_service_that_swarm_does_not(drill):
+    def stop_on_error(shell):
+        if shell.write_error:
+            shell.daemon.rejected_services["app_db"] = "stopped"
+            shell.daemon.containers.clear()
+        backup(shell)
+
+    drill.services["db"] = DATABASE | {"deploy": DATABASE["deploy"] | {"restart_policy": {"condition": "on-failure"}}}
+    drill.project.handlers.add(
+        "docker service update .*--force .*app_db", lambda each: each.daemon.rejected_services.clear()
+    )
+    assert drill.run("destination-down", "killed", backup=stop_on_error) == [1, "left-down-after-fault"]
+    assert drill.results("killed") == {"holds"}

@@ -3,6 +3,7 @@
 The check with the id "known" tests that the target version supports every option that the swarm uses.
 """
 
+import json
 import re
 from collections.abc import Mapping
 from dataclasses import replace
@@ -194,7 +195,7 @@ def test_host_bits_in_a_swarm_subnet_are_an_error_only_for_a_strict_engine() -> 
     assert results_by_id(with_host_bits, "20.10.24")["subnets"] == "warning"
     assert results_by_id(with_host_bits, "25.0.3+a1")["subnets"] == "error"  # this version rejects such a subnet
     assert results_by_id(with_host_bits, "25.0.4")["subnets"] == "warning"
-    local_network = {**with_host_bits.networks[0], "Scope": "local"}
+    local_network = {**with_host_bits.networks[0], **json.loads('{"Scope": "local"}')}  # as Docker sends it
     assert results_by_id(replace(with_host_bits, networks=[local_network]), "25.0.0")["subnets"] == "passing"
 
 

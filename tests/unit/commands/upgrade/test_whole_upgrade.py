@@ -14,7 +14,9 @@ from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import File, ShellError
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.state_directory import SWARM, TASKS
+from swarmdrill._internal.commands.upgrade import engines
 from swarmdrill._internal.commands.upgrade.engines import ENGINE_CHANGE
+from swarmdrill._internal.lab.machines.build import packages
 
 OLD, NEW = "26.1.5", "28.5.2"
 STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
@@ -33,11 +35,11 @@ class Upgrade:
         self.packages, self.probes = Packages(project), HttpProbes(project.world)
         self.cluster_volumes = []
         project.handlers.add("docker volume ls .*", lambda _: "\n".join(map(json.dumps, self.cluster_volumes)))
-        self.report = {}
+        self.database, self.report = DATABASE, {}
 
     def run(self, *options, **settings):
         """Return the exit code, followed by the causes of a NO-GO."""
-        self.project.write_stack({"web": WEB, "db": DATABASE} if "data" in settings else {"web": WEB})
+        self.project.write_stack({"web": WEB, "db": self.database} if "data" in settings else {"web": WEB})
         self.project.write_drill({"backup": BACKUP, "restore": RESTORE, "probes": [WEB_PROBE]} | settings)
         status = self.project.run("upgrade", f"--from={OLD}", f"--to={NEW}", "--drill=drill.yaml", *options)
         self.report = self.project.read_report("upgrade.json") or {}
@@ -326,3 +328,35 @@ def test_a_lost_database_write_is_no_go(upgrade, lost, result):
 
     upgrade.when(FIRST_STEP, lose_writes)
     assert upgrade.run(data=DATA | {"databases": ["db"]}) == result
+
+
+@pytest.mark.parametrize("path", ["/srv/data", "/mnt/data"])
+def test_replaced_node_keeps_its_bind_mounts(upgrade, path):
+    project, daemon = upgrade.project, upgrade.world.daemons["manager1"]
+    exchange = project.cluster.lab.exchange
+
+    def replace_disk(names):
+        daemon.files.remove(path)
+        exchange(names)
+
+    project.cluster.lab.exchange = replace_disk
+    project.provider.capabilities = {ENGINE_CHANGE}
+    project.patch.setattr(packages, "download_engine_packages", lambda _: [])
+    upgrade.database = DATABASE | {"volumes": [{"type": "bind", "source": path, "target": "/data"}]}
+    data = DATA | {"seed": [{"run": f"echo alice > {path}/users"}]}
+    assert upgrade.run(data=data, external={"binds": [f"{path}/"]}) == [0]
+    assert upgrade.report["steps"][0]["exchanged"]
+
+
+def test_replaced_node_keeps_the_files_beside_its_mounted_data_root(upgrade):
+    project, disk = upgrade.project, upgrade.world.daemons["manager1"].files
+    project.provider.capabilities = {ENGINE_CHANGE}
+    project.patch.setattr(packages, "download_engine_packages", lambda _: [])
+    project.patch.setattr(engines, "KEPT_DIRECTORIES", ("/var/lib",))  # the simulated data root cannot move
+    project.handlers.reply("! mountpoint .*", "mounted")
+    project.handlers.reply("find /var/lib -mindepth .*", "/var/lib/docker\0/var/lib/shop\0")
+    disk.write("/var/lib/shop/settings", File.of("kept"))
+    uploads = []
+    project.handlers.add("tar --extract --gzip --preserve.*", lambda command: uploads.extend(json.loads(command.stdin)))
+    assert upgrade.run() == [0]
+    assert uploads == ["/var/lib/shop/settings"] * 2  # for the upgrade and for the rollback

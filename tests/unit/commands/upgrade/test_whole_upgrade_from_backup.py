@@ -47,13 +47,14 @@ class Rehearsal:
         project.patch.setattr(from_backup, "describe_backup", lambda _: {})
         project.patch.setattr(preflight, "run_checks", lambda *_: [])
 
-    def run(self, backups=1, unlock_key=""):
+    def run(self, backups=1, unlock_key="", images=()):
         """Rehearse from the backups of this many of the three managers, and return the exit code."""
         project = self.project
         documents = [json.loads(project.docker(f"{kind} inspect")) for kind in ("node", "service", "network")]
         plan = plan_state_restore(project, backups)
         facts = SwarmFacts(*documents, backups=[each.inspection for each in plan.members])
-        swarm_copy = SwarmCopy(plan, assign_nodes(facts, [each.node_id for each in plan.members]), facts, unlock_key)
+        nodes = assign_nodes(facts, [each.node_id for each in plan.members])
+        swarm_copy = SwarmCopy(plan, nodes, facts, unlock_key, images)
         project.patch.setattr(from_backup, "plan_swarm_copy", lambda *_: swarm_copy)
         in_one_step = "--moves=follower1+follower2+leader"
         status = project.run("upgrade", "--from-backup=.", "--to=28.5.2", "--subnet=10.9.9.0/24", in_one_step)
@@ -124,3 +125,20 @@ def test_lab_failure_during_the_restore_gives_no_verdict(rehearsal):
     rehearsal.project.when(START, partial(rehearsal.world.inject_failure, "manager1", MachineFailure.KILLED))
     assert rehearsal.run() == 3
     assert "the lab broke" in rehearsal.lines("reasons")
+
+
+def test_service_that_swarm_may_not_restart_is_restarted_after_the_backup_and_the_restore(rehearsal):
+    rehearsal.project.docker("service create --name blog --restart-condition on-failure private/blog:1")
+    updated = []
+    rehearsal.project.handlers.add("docker POST .*", lambda command: updated.append(json.loads(command.stdin)["Name"]))
+    assert rehearsal.run() == 0
+    assert updated == ["blog", "shop", "blog", "blog"]  # the first two adapt the services to the lab
+
+
+@pytest.mark.parametrize(("error", "status"), [("", 0), ("exec format error", 2)])
+def test_service_runs_its_supplied_image_and_must_start_with_it(rehearsal, error, status):
+    rehearsal.project.handlers.perform("docker load .*", lambda command: command.daemon.images.add("private/shop:1"))
+    rehearsal.world.daemons["manager3"].rejected_services["shop"] = error
+    assert rehearsal.run(images=(Path("shop.tar"),)) == status
+    (shop,) = json.loads(rehearsal.project.docker("service inspect shop"))
+    assert shop["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] == "private/shop:1"

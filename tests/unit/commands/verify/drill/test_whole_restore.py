@@ -282,3 +282,45 @@ def test_databases_are_checked_and_only_counted(verify, listed, has_rows, readin
     assert verify.run(data=FILES_ONLY | {"databases": listed}, restore=restore) == result
     assert {each.try_write for each in database.requests} == {bool(listed)}
     assert "confidential" not in json.dumps([verify.report, verify.project.read_report("observations.json")])
+
+
+def test_backup_that_is_deleted_during_the_copy_gives_no_verdict(verify):
+    verify.project.provider.host.docker = lambda *_, **__: ""
+    verify.project.when("copy the backup", partial(BACKUP.rename, "elsewhere"))
+    assert verify.run() == [3]
+    assert "changed while it was copied" in verify.unknown_causes
+
+
+@pytest.mark.parametrize(("state", "status"), [("exited", 0), ("running", 3)])
+def test_task_that_ended_before_the_files_arrived_cannot_have_written_them(verify, state, status):
+    def add_old_task(command):
+        ids = command.match[1]
+        containers = json.loads(verify.project.docker(f"container inspect {ids}"))
+        task = next(each for each in containers if each["Mounts"])
+        times = {"Created": "2001-01-01T00:00:00Z", "State": {"Status": state, "FinishedAt": "2002-01-01T00:00:00Z"}}
+        return json.dumps([*containers, task | times | {"Id": "old"}])
+
+    verify.project.handlers.add("docker ps --all --quiet", lambda _: "\n".join(["old", *verify.daemon.containers]))
+    verify.project.handlers.add("docker container inspect old (.*)", add_old_task)
+    assert verify.run(data=FILES_ONLY) == [status]
+
+
+@pytest.mark.parametrize(("target", "expected"), [("/logs", [3]), ("/data", [1, "not-serving"])])
+def test_missing_bind_path_fails_only_if_the_restore_had_to_create_it(verify, target, expected):
+    mount = {"type": "bind", "source": "/srv/shop", "target": target}
+    verify.daemon.rejected_services["app_db"] = "bind source path does not exist: /srv/shop"
+    verify.project.handlers.reply(r"if \[ -e /srv/shop \].*")
+    assert verify.run(production=SERVICES | {"db": DATABASE | {"volumes": [mount]}}) == expected
+
+
+def test_image_that_is_pinned_to_a_digest_runs_under_its_tag(verify):
+    updates = []
+    verify.project.handlers.perform("docker service update .* --image=nginx:latest app_db", updates.append)
+    assert verify.run(production=SERVICES | {"db": DATABASE | {"image": "nginx:latest@sha256:" + "1" * 64}}) == [0]
+    assert len(updates) == 1
+    assert "app_db is tested without its pinned digest" in "\n".join(verify.report["notes"])
+
+
+def test_unlisted_mount_does_not_excuse_another_error(verify):
+    verify.daemon.rejected_services["app_db"] = "exec format error"
+    assert verify.run(data={}) == [1, "not-serving"]

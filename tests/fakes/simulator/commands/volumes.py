@@ -1,0 +1,55 @@
+"""The program `volume-files`, which marks volumes and lists their files with owners and times."""
+
+import json
+import re
+import time
+from collections.abc import Iterator
+
+from fakes.simulator.daemon import Daemon
+from fakes.simulator.files import File
+from fakes.simulator.handlers import Command
+from fakes.simulator.simulation import Simulation
+
+_ROOTS = ("/var/lib/docker/volumes", "/srv")
+
+
+class VolumeFiles:
+    """Dates each file when the next command arrives. A copy keeps its modification time, as with `cp -a`."""
+
+    def __init__(self, world: Simulation) -> None:
+        self.error = ""  # replaces every listing
+        self._created_at: dict[str, dict[str, float]] = {name: {} for name in world.daemons}
+        self._modified_at: dict[tuple[str, bytes], float] = {}  # by path and content
+        world.handlers.add(r"python3 -ISc '.*empty volumes.*'", self._list)
+        world.handlers.reply(r"docker diff \S+|cut .*/mountinfo .*")
+        world.handlers.add(".*", lambda command: self._date_files(command.daemon))
+
+    def _date_files(self, daemon: Daemon) -> None:
+        roots = [each for each in _ROOTS if each in daemon.files]
+        files = {f"{root}/{name}": file for root in roots for name, file in daemon.files.below(root).items()}
+        known = self._created_at[daemon.name]
+        self._created_at[daemon.name] = {path: known.get(path, time.time()) for path in files}
+        for path, file in files.items():
+            self._modified_at.setdefault((path, file.content), time.time())
+
+    def _list(self, command: Command) -> str | None:
+        request, daemon = json.loads(command.stdin), command.daemon
+        if request["wipe"]:
+            return None
+        for root, text in request["markers"].items():
+            if root in daemon.files:
+                daemon.files.write(f"{root}/{request['marker']}", File.of(text))
+        self._date_files(daemon)
+        return "".join(
+            f"{line}\n" for root in request["paths"] for line in self._lines(daemon, root, request["marker"])
+        )
+
+    def _lines(self, daemon: Daemon, root: str, marker: str) -> Iterator[str]:
+        if self.error or root not in daemon.files:
+            yield f"# {self.error or 'absent'}"
+            return
+        yield from ("# ok", ". directory 0:0/755 - 0 0 0 -")
+        for name, file in sorted(daemon.files.below(root).items()):
+            path, kind = f"{root}/{name}", "marker" if name == marker else "file"
+            times = f"{self._modified_at[path, file.content]} {self._created_at[daemon.name][path]}"
+            yield f"{name} {kind} 0:0/{file.mode} {file.digest} {file.size} {times} {re.sub('[0-9]+', '0', name)}"

@@ -1,0 +1,217 @@
+"""Complete drills that compare a volume's files on a simulated swarm, in strict mode: only proven data passes."""
+
+from dataclasses import replace
+from itertools import count
+
+import pytest
+
+from fakes.simulator.commands.project import DATABASE, USERS_QUERY, simulated_project
+from fakes.simulator.commands.volumes import VolumeFiles
+from fakes.simulator.daemon import volume_path
+from fakes.simulator.files import File
+from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.commands.certify.run import run_drill
+from swarmdrill._internal.pipeline.context import DrillRequest
+from swarmdrill._internal.pipeline.request.compose_file import read_compose
+from swarmdrill._internal.pipeline.request.drill_file import read_drill
+
+MARKER = ".swarmdrill-marker"
+SEED = {"users": "alice", "photo": "a picture", "log.1": "monday", "log.2": "tuesday", "journal": "x" * 9000}
+RESTART = {"run": "docker service update --force app_db", "on": "manager1"}
+QUERIED = {"queries": [USERS_QUERY]}
+(DATA_MOUNT,) = DATABASE["volumes"]
+PASS, UNPROVEN, LOSS = ["restores"], ["unknown", "data-not-proven"], "restores-with-losses"
+
+
+class Drill:
+    """A procedure that copies the files of `root` on manager1, and restarts the service after restoring them."""
+
+    def __init__(self, project):
+        self.project, self.volumes = project, VolumeFiles(project.world)
+        self.daemon, self.root = project.world.daemons["manager1"], volume_path("app_data")
+        self.backups, self._numbers = [], count()
+        self.backup = self.step(lambda: self.backups.append(self.daemon.files.below(self.root)))
+        self.restore = self.step(lambda: self.write(self.backups[-1]))
+
+    def step(self, action):
+        name = f"script{next(self._numbers)}"
+        self.project.handlers.perform(name, lambda _: action())
+        return {"run": name, "on": "manager1"}
+
+    def write(self, files, root=None):
+        """Write files or texts by name. None deletes a file."""
+        for name, file in files.items():
+            path = f"{root or self.root}/{name}"
+            if file is None:
+                self.daemon.files.remove(path)
+            else:
+                self.daemon.files.write(path, file if isinstance(file, File) else File.of(file))
+
+    def edit(self, files):
+        return self.step(lambda: self.write(files))
+
+    def write_in_task(self, target):
+        """Return a step that writes a file to the running task's mount at `target`."""
+
+        def write():
+            mounts = (mount for each in self.daemon.containers.values() for mount in each.mounts)
+            self.write({"rows": "data"}, next(each["Source"] for each in mounts if each["Destination"] == target))
+
+        return self.step(write)
+
+    def run(self, data=(), mounts=(DATA_MOUNT,), services=(), **settings):
+        """Return the verdict, followed by the ids of the failures and warnings."""
+        project = self.project
+        change = self.step(lambda: self.write({"orders": f"order {len(self.backups)}"}))
+        defaults = {"backup": [self.backup], "restore": [self.restore, RESTART], "disasters": ["volumes-lost"]}
+        data = {"volumes": ["data"], "seed": [self.edit(SEED)], "change": [change], **dict(data)}
+        project.write_stack({"db": DATABASE | {"volumes": list(mounts)}, **dict(services)})
+        project.write_drill(defaults | {"data": data, "strict": True} | settings)
+        drill = read_drill(project.directory / "drill.yaml")
+        request = DrillRequest(drill, {"app": read_compose(project.directory / "compose.yaml", {})})
+        outcome = run_drill(request, drill.drill.disaster_names[0], project.cluster, project.cluster.client_machine)
+        assert not project.world.unknown_commands
+        self.coverage = {each.name: each.status for each in outcome.coverage if each.kind != "image"}
+        self.findings = "\n".join(each.text for each in outcome.reasons)
+        self.not_checked = "\n".join(each.describe() for each in outcome.not_checked)
+        return [outcome.verdict, *dict.fromkeys(each.id for each in outcome.reasons)]
+
+
+@pytest.fixture
+def drill(fake_time, tmp_path):
+    with simulated_project(fake_time, tmp_path) as project:
+        yield Drill(project)
+
+
+@pytest.mark.parametrize(
+    ("flaw", "expected"),
+    [
+        ({}, PASS),
+        ({"extra": "a new file"}, PASS),
+        ({MARKER: None}, PASS),  # the newest order shows which backup this is
+        ({"photo": None}, [LOSS, "data-missing"]),
+        ({"photo": ""}, [LOSS, "data-truncated"]),
+        ({"photo": "a pic"}, [LOSS, "data-truncated"]),
+        ({"photo": "A PICTURE"}, [LOSS, "data-changed"]),
+        ({"photo": replace(File.of("a picture"), mode="777")}, [LOSS, "data-wrong-owner"]),
+        ({"orders": "order 0"}, [LOSS, "data-stale"]),
+        ({"log.1": None, "log.3": "not from the application"}, [LOSS, "data-missing"]),
+    ],
+    ids=str,
+)
+def test_restored_files_must_match_even_if_a_query_does(drill, flaw, expected):
+    assert drill.run(QUERIED, restore=[drill.restore, drill.edit(flaw), RESTART]) == expected
+    assert drill.coverage == {"app_data": "restored" if expected == PASS else "lost"}
+
+
+@pytest.mark.parametrize(
+    ("writes", "data", "expected"),
+    [
+        ({"log.2": "tuesday, continued"}, {}, PASS),
+        ({"log.1": None, "log.3": "wednesday"}, QUERIED, PASS),
+        ({"log.1": None, "log.3": "wednesday"}, {}, [LOSS, "data-missing"]),
+        ({"log.1": None, "log.2": None, "log.3": "wednesday"}, QUERIED, [LOSS, "data-missing"]),
+        ({"journal": "compacted"}, QUERIED, PASS),
+        ({"journal": "compacted"}, {}, [LOSS, "data-truncated"]),
+    ],
+)
+def test_application_may_rotate_or_compact_files_only_if_a_query_confirms_the_data(drill, writes, data, expected):
+    assert drill.run(data, restore=[drill.restore, RESTART, drill.edit(writes)]) == expected
+
+
+@pytest.mark.parametrize(("size", "expected"), [(8000, PASS), (1000, [LOSS, "data-truncated"])])
+def test_file_that_grows_during_the_backup_may_differ_but_not_shrink(drill, size, expected):
+    append = drill.step(lambda: drill.write({"journal": "x" * (9000 + len(drill.backups))}))
+    restore = [drill.restore, drill.edit({"journal": "x" * size}), RESTART]
+    assert drill.run(backup=[drill.backup, append], restore=restore) == expected
+
+
+def test_file_that_is_deleted_during_the_backup_need_not_be_restored(drill):
+    data = {"change": [drill.edit({"upload": "temporary"})]}
+    assert drill.run(data, backup=[drill.edit({"upload": None}), drill.backup]) == PASS
+
+
+@pytest.mark.parametrize(("numbers", "expected"), [([1], PASS), ([0, 1], [LOSS, "data-stale"])])
+def test_file_that_was_deleted_between_the_backups_must_not_return(drill, numbers, expected):
+    delete = drill.step(lambda: drill.write({"photo": None} if len(drill.backups) == 1 else {}))
+    restore = drill.step(lambda: [drill.write(drill.backups[each]) for each in numbers])
+    assert drill.run({"change": [delete]}, restore=[restore, RESTART]) == expected
+
+
+def test_marker_reveals_an_older_backup_of_unchanged_files(drill):
+    restore = drill.step(lambda: drill.write(drill.backups[0]))
+    assert drill.run({"change": []}, restore=[restore, RESTART]) == [LOSS, "data-stale"]
+
+
+def test_files_that_the_application_recreates_are_no_restore(drill):
+    assert drill.run(restore=[RESTART, drill.edit(SEED | {"photo": "a default picture"})]) == [LOSS, "data-empty"]
+
+
+@pytest.mark.parametrize(("data", "expected"), [({}, UNPROVEN), (QUERIED, PASS)])
+@pytest.mark.parametrize("restarts", [[], [RESTART]], ids=["no restart", "restart too early"])
+def test_files_that_arrive_under_a_running_task_need_a_query(drill, restarts, data, expected):
+    assert drill.run(data, restore=[*restarts, drill.restore]) == expected
+
+
+@pytest.mark.parametrize(("read_only", "expected"), [(True, PASS), (False, UNPROVEN)])
+def test_second_service_needs_a_restart_only_if_it_can_write(drill, read_only, expected):
+    assert drill.run(services={"web": DATABASE | {"volumes": [DATA_MOUNT | {"read_only": read_only}]}}) == expected
+
+
+@pytest.mark.parametrize(("is_restored", "expected"), [(True, PASS), (False, [LOSS, "data-changed"])])
+def test_custom_disaster_that_overwrites_a_file(drill, is_restored, expected):
+    disaster = {"name": "ransomware", **drill.edit({"photo": "an encrypted picture"})}
+    assert drill.run(disasters=[disaster], restore=[drill.restore, RESTART] if is_restored else [RESTART]) == expected
+    assert drill.coverage == {"app_data": "restored" if is_restored else "lost"}
+
+
+@pytest.mark.parametrize(("is_restored", "expected"), [(True, PASS), (False, [LOSS, "data-empty"])])
+def test_bind_mount_is_checked_like_a_volume(drill, is_restored, expected):
+    drill.root = "/srv/data"
+    mounts = [{"type": "bind", "source": drill.root, "target": "/data"}]
+    restore = [drill.restore, RESTART] if is_restored else [RESTART]
+    assert drill.run({"volumes": [], "binds": [drill.root]}, mounts, restore=restore) == expected
+
+
+@pytest.mark.parametrize("target", ["/data/files", "/cache"])
+@pytest.mark.parametrize("is_written", [False, True])
+def test_anonymous_volume_fails_only_with_data_inside_a_listed_one(drill, target, is_written):
+    seed = [drill.edit(SEED), *([drill.write_in_task(target)] if is_written else [])]
+    verdict, *findings = drill.run({"seed": seed}, [DATA_MOUNT, {"type": "volume", "target": target}])
+    assert (verdict == LOSS) is (is_written and target == "/data/files")
+    assert bool(findings) is is_written
+
+
+@pytest.mark.parametrize(("is_written", "verdict"), [(False, "restores"), (True, "unknown")])
+def test_empty_volume_proves_nothing_if_its_service_writes_elsewhere(drill, is_written, verdict):
+    data = {"seed": [drill.write_in_task("/var/db")] if is_written else [], "change": []}
+    assert drill.run(data, [DATA_MOUNT, {"type": "volume", "target": "/var/db"}])[0] == verdict
+
+
+def test_empty_volume_proves_nothing_if_its_service_writes_to_its_container(drill):
+    drill.project.handlers.reply(r"docker diff \S+", "A /var/db/rows\n")
+    drill.project.handlers.reply("for path in /var/db/rows; .*", "/var/db/rows\n")
+    assert drill.run({"seed": [], "change": []}) == UNPROVEN
+    assert "/var/db in its container" in drill.findings
+
+
+def test_volume_that_cannot_be_read_after_the_restore_gives_no_verdict(drill):
+    fail = drill.step(lambda: setattr(drill.volumes, "error", "Input/output error"))
+    assert drill.run(restore=[drill.restore, RESTART, fail], strict=False)[0] == "unknown"
+
+
+def test_query_with_a_named_volume_checks_every_replica(drill):
+    services = {"db": DATABASE | {"deploy": {"replicas": 2}}}
+    data = {"volumes": [], "queries": [USERS_QUERY | {"volume": "data"}]}
+    assert drill.run(data, services=services, restore=[RESTART]) == [LOSS, "query-mismatch"]
+    assert "in slot 2" in drill.findings
+
+
+def test_query_that_fails_before_the_backup_is_a_usage_error(drill):
+    with pytest.raises(UsageProblem, match="it exits with code 1; cat: No such file"):
+        drill.run({"queries": [USERS_QUERY | {"exec": "cat /data/missing"}]})
+
+
+def test_listed_path_that_no_task_mounts_is_a_usage_error(drill):
+    with pytest.raises(UsageProblem, match="no running task has a volume"):
+        drill.run({"volumes": ["db:/elsewhere"]})
