@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from nightly.databases.cases import cases as database_cases
 from nightly.sabotage import record
 from nightly.sabotage.cases import Case, cases
 from nightly.sabotage.record import JudgedCase
@@ -56,7 +57,7 @@ def test_case_names_are_unique() -> None:
 
 def test_at_least_two_cases_expect_each_cause() -> None:
     """The causes of `certify --fault` are exempt, because this suite injects no faults."""
-    case_counts = Counter(cause for case in ALL_CASES for cause in case.expect)
+    case_counts = Counter(cause for case in (*ALL_CASES, *database_cases().values()) for cause in case.expect)
     assert [cause.value for cause in Cause if case_counts[cause.value] < 2 and cause not in FAULT_CAUSES] == []
 
 

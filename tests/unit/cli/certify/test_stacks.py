@@ -363,7 +363,10 @@ def test_init_backs_up_the_local_volumes(stack, volumes):
         ("binds: [rows]", "Move rows to data.volumes"),
         ("ignore: ['*']", "ignores every file"),
         ("volume: [rows]", "did you mean volumes"),
-        ("queries: [{service: db, run: ls, volume: rows}]", "run; valid here: exec, max_age, min, service, volume"),
+        (
+            "queries: [{service: db, run: ls, volume: rows}]",
+            "run; valid here: exec, max_age, min, name, service, volume",
+        ),
         ("queries: [{service: bd, exec: ls, volume: rows}]", "not use bd"),
         ("seed: [{service: db, on: all, run: ls}]", "not both"),
         ("change: [{on: worker3, run: ls}]", "no worker3"),

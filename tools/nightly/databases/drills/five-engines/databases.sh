@@ -11,7 +11,7 @@ pg() { inside pg psql -q -U shop "$@"; }
 as_root() { inside maria sh -c 'MYSQL_PWD=$(cat /run/secrets/password) "$0" -uroot "$@"' "$@"; }
 maria() { as_root mariadb --default-character-set=utf8mb4 "$@"; }
 redis() { inside redis redis-cli --no-auth-warning -a only-for-the-lab "$@"; }
-mongo() { inside mongo mongosh --quiet shop --eval "$1"; }
+mongo() { inside mongo mongo --quiet shop --eval "$1"; }
 notes() { inside notes sqlite3 -cmd '.timeout 5000' /data/app.db "$@"; }
 
 wait_for_servers() {
@@ -42,7 +42,7 @@ seed() {
     redis save
     mongo "db.orders.insertMany(Array.from({length: 500}, (_, n) => ({item: n, placed: new Date()})));
         db.orders.createIndex({item: 1}); db.createUser({user: 'reports', pwd: 'only-for-the-lab', roles: ['read']})"
-    notes "insert into notes (body) select hex(randomblob(8)) from generate_series(1, 500); pragma wal_checkpoint"
+    notes "insert into notes (body) select hex(randomblob(8)) from generate_series(1, 500)"
 }
 
 change() {
@@ -50,7 +50,7 @@ change() {
     maria shop -e "insert into orders (item) values ('day $BACKUP'); delete from orders where id = $BACKUP"
     redis rename "order:$BACKUP" "shipped:$BACKUP"
     mongo "db.orders.insertOne({item: 'day $BACKUP'}); db.orders.deleteOne({item: $BACKUP})"
-    notes "insert into notes (body) values ('day $BACKUP'); delete from notes where id = $BACKUP"
+    notes "insert into notes (body) values ('day $BACKUP'); delete from notes where id = $BACKUP; pragma wal_checkpoint"
 }
 
 backup() {
