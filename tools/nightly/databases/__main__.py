@@ -1,4 +1,4 @@
-"""`python -m nightly.databases [NAME ...]`: drill procedures on real PostgreSQL, MariaDB, Redis and SQLite.
+"""`python -m nightly.databases [NAME ...]`: drill procedures on real PostgreSQL, MariaDB, Redis, MongoDB and SQLite.
 
 Exits 0 if every case gets its expected result, and 1 otherwise.
 """
@@ -16,7 +16,8 @@ RECORDINGS = FIXTURES.with_name("database_recordings")
 
 def build_images() -> None:
     """Build the databases' images, from Docker's cache after the first time."""
-    subprocess.run([HERE / "images" / "build"], check=True, timeout=1200, stdout=subprocess.DEVNULL)
+    for script in ("build", "build-mongo"):
+        subprocess.run([HERE / "images" / script], check=True, timeout=1200, stdout=subprocess.DEVNULL)
 
 
 def main() -> int:

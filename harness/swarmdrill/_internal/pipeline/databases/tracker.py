@@ -88,6 +88,9 @@ class DatabaseTracker:
                 self.own_files[store] += patterns
             if found.is_listed:
                 holding_listed.update(own_files)
+        replicated_engines = {each.found.engine for each in self._tracked.values() if each.first.replica}
+        for database in self._tracked.values():
+            database.may_fail_over = database.found.engine in replicated_engines
         return tuple(replace(each, has_database=each.name in holding_listed) for each in stores)
 
     def _open_all(self, cluster: Cluster) -> list[TrackedDatabase]:
@@ -161,7 +164,10 @@ class DatabaseTracker:
                 raise LabBroken(
                     message("{what} could not be checked: {why}", what=unread.found.name, why=unread.problem)
                 )
-            self._wait_for_writes(cluster, self._tracked.values())
+            readable = (each for each in self._tracked.values() if not each.problem)
+            self._wait_for_writes(
+                cluster, [each for each in readable if not each.history.last_backup[0].reading.replica]
+            )
         for database in self._tracked.values():
             if database.writer:
                 database.backup_times = database.backup_times[-1], database.writer.last_write_at
