@@ -106,6 +106,8 @@ FIGURES = (
     Figure("shop, data", "reading volumes and running queries in that drill", against="shop", times=0.05),
     Figure("data, 100 MB", "peak memory with 100 MB in 1,000 files", unit="MB"),
     Figure("data, 1000 MB", "peak memory with 1 GB in 10,000 files", unit="MB", against="data, 100 MB", times=1.1),
+    Figure("drill, query", "a drill of PostgreSQL with one query"),
+    Figure("drill, databases", "that drill with `databases` instead", against="drill, query", times=1.15),
     Figure("postgresql", "contents and integrity of a million rows, PostgreSQL", against="postgresql, dump", times=3),
     Figure("postgresql, dump", "`pg_dump` of those rows"),
     Figure("mysql", "contents and integrity of a million rows, MariaDB", against="mysql, dump", times=3),

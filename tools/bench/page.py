@@ -54,6 +54,7 @@ PARTS = {
     Table("scale", "--scale"): "only 1,000 services against 100, and 300 nights against 30; needs no lab",
     Table("imports", "--imports"): "only the plugin's import, against pytest's; needs no lab",
     Table("data", "--data"): "only the time and memory of the data checks",
+    Table("database_drill", "--database-drill"): "only a drill with `databases`, against one with a query",
     Table("databases", "--databases"): "only checking a million rows, against the engine's dump; needs no lab",
     Table("backups", "--backups"): "only the memory and copying time of `verify --drill`",
     Table("hosts", "--hosts"): "only a drill on three hosts, which are containers here",

@@ -9,7 +9,8 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from nightly.databases.cases import HERE, DatabaseCase, cases
-from nightly.sabotage.__main__ import FIXTURES, drill, save_fixture
+from nightly.databases.demo import DEMO_CASE, write_demo
+from nightly.sabotage.__main__ import FIXTURES, WORK, drill, save_fixture
 
 RECORDINGS = FIXTURES.with_name("database_recordings")
 
@@ -35,6 +36,8 @@ def main() -> int:
         problem = drill(case).problem
         if options.fixtures and not problem:
             save_fixture(case.name, RECORDINGS)
+            if case.name == DEMO_CASE:
+                write_demo(WORK / case.name / "reports")
         return not problem
 
     with ThreadPoolExecutor(options.side_by_side) as pool:

@@ -116,7 +116,6 @@ def test_lost_contents_fail(drill, change, reason):
     [
         ({"corrupt": ["index orders_pkey"]}, [FAIL, "database-corrupt"]),
         ({"unusable": "read-only"}, [FAIL, "database-unusable"]),
-        ({"replica": True}, [FAIL, "database-unusable"]),
         ({"problem": "denied"}, [FAIL, "database-unusable"]),
         ({"problem": "unsupported", "detail": "timeout"}, ["unknown", "data-not-proven"]),
     ],

@@ -37,7 +37,6 @@ class TrackedDatabase:
     backup_times: tuple[float, float] = (-math.inf, -math.inf)  # the previous and the last, by the writer's clock
     copy_report: CopyReport = field(default_factory=CopyReport)
     was_crashed_by_lab: bool = False
-    may_fail_over: bool = False  # the drill has a replica of the same engine, with which it may swap roles
 
     def find_task(self, running: Sequence[RunningContainer], new_names: Mapping[str, str]) -> RunningContainer | None:
         """Return the task that mounts this copy on its node, or else the task in its slot."""
@@ -156,8 +155,6 @@ class TrackedDatabase:
             skipped["usable"] = message("It failed even before the backup: {why}", why=self.first.unusable)
         for name in self.first.corrupt:
             skipped[name] = message("It failed the integrity check even before the backup")
-        is_left_read_only = reading.replica and not self.first.replica and not self.may_fail_over
-        unusable = message("it has become read-only") if is_left_read_only else reading.unusable
         return DatabaseState(
             machine=task.machine,
             problem=reading.problem,
@@ -166,6 +163,6 @@ class TrackedDatabase:
             rows=sum(each.rows for each in reading.tables),
             writes=tuple(tuple((first, last) for first, last in table) for table in reading.writes),
             corrupt=tuple(name for name in reading.corrupt if name not in self.first.corrupt),
-            unusable="" if self.first.unusable else unusable,
+            unusable="" if self.first.unusable else reading.unusable,
             skipped=skipped,
         )

@@ -88,9 +88,6 @@ class DatabaseTracker:
                 self.own_files[store] += patterns
             if found.is_listed:
                 holding_listed.update(own_files)
-        replicated_engines = {each.found.engine for each in self._tracked.values() if each.first.replica}
-        for database in self._tracked.values():
-            database.may_fail_over = database.found.engine in replicated_engines
         return tuple(replace(each, has_database=each.name in holding_listed) for each in stores)
 
     def _open_all(self, cluster: Cluster) -> list[TrackedDatabase]:

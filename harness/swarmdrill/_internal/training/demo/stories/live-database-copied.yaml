@@ -1,0 +1,21 @@
+story:
+  en: >-
+    Your nightly job copies PostgreSQL's volume with `rsync` while the application keeps writing events. You test it:
+    you empty the volume, copy the files back, start the server and compare the table of orders.
+  ja: >-
+    夜間のジョブは、アプリケーションがイベントを書き込み続けている間に、PostgreSQLのボリュームを`rsync`でコピーします。これをテストします。ボリュームを空にし、ファイルを戻し、サーバーを起動して、注文のテーブルを比較します。
+questions:
+  - before: "^check the restored swarm"
+    ask:
+      en: Both copies exited 0, and PostgreSQL has passed its health check. What will a check of the whole database find?
+      ja: どちらのコピーも終了コード0で終わり、PostgreSQLはヘルスチェックに合格しました。データベース全体を確認すると、何が見つかるでしょうか。
+    choices:
+      - {en: "Nothing, because PostgreSQL has recovered as it does after a crash.", ja: クラッシュ後と同じように復旧したので、問題はない。, if: held}
+      - {en: "Corruption, although the orders match.", ja: 注文は一致するが、データベースは壊れている。, if: refuted}
+      - {en: "An empty database.", ja: データベースは空である。}
+    verdict: the swarm has recovered
+    why:
+      en: >-
+        A crash leaves all files as they were at one instant. `rsync` reads them one after another, so a table, its
+        index and the log come from different times. Use `pg_dump` or `pg_basebackup`, or stop the server first.
+      ja: "クラッシュでは、すべてのファイルが同じ瞬間の状態で残ります。`rsync`はファイルを順に読むため、テーブル、インデックス、ログがそれぞれ別の時点のものになります。`pg_dump`か`pg_basebackup`を使うか、先にサーバーを停止してください。"
