@@ -2,12 +2,14 @@
 
 import ast
 import io
+import sqlite3
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from swarmdrill._internal.pipeline.databases.agent import contents, mysql, mysql_catalog, postgresql, redis
+from swarmdrill._internal.pipeline.databases.agent import contents, mysql, mysql_catalog, postgresql, redis, sqlite
 from swarmdrill._internal.pipeline.databases.agent.errors import Corrupt, DatabaseError, Forbidden, Missing, Unavailable
 from swarmdrill._internal.pipeline.databases.agent.protocol import ROW, ReadRequest, Target
 from swarmdrill._internal.pipeline.databases.agent.redis_settings import find_settings
@@ -89,6 +91,15 @@ def test_errors_are_classified_without_their_rows(engine, output, kind):
     error = engine.explain(output)
     assert type(error) is kind
     assert "secret" not in str(error)
+
+
+def test_sqlite_schema_with_stray_bytes_is_corrupt():
+    with closing(sqlite3.connect(":memory:")) as connection:
+        connection.execute("CREATE TABLE t (n)")
+        sqlite.read_database(connection, collector(io.BytesIO()), "database")
+        connection.deserialize(connection.serialize().replace(b"TABLE", b"TA\xffLE"))
+        with pytest.raises(Corrupt):
+            sqlite.read_database(connection, collector(io.BytesIO()), "database")
 
 
 def test_redis_error_names_no_key():

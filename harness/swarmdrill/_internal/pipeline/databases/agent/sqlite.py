@@ -32,6 +32,11 @@ _READ_SIZES = (16, *(2**power for power in range(9, 17)))  # the change counter,
 def _translated_errors() -> Iterator[None]:
     try:
         yield
+    except UnicodeError as error:
+        # Python cannot pass on a name that is not UTF-8, or an error that quotes one.
+        if isinstance(error, UnicodeDecodeError) and error.object.startswith(b"malformed"):
+            raise Corrupt("the schema is damaged") from None
+        raise DatabaseError("the schema has a name that is not UTF-8") from None
     except sqlite3.Error as error:
         text = str(error)
         if re.search("syntax error|unknown table option|unsupported file format", text):
