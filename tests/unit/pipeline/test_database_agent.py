@@ -97,7 +97,9 @@ def test_sqlite_schema_with_stray_bytes_is_corrupt():
     with closing(sqlite3.connect(":memory:")) as connection:
         connection.execute("CREATE TABLE t (n)")
         sqlite.read_database(connection, collector(io.BytesIO()), "database")
-        connection.deserialize(connection.serialize().replace(b"TABLE", b"TA\xffLE"))
+        damaged = connection.serialize().replace(b"TABLE", b"TA\xffLE")
+    with closing(sqlite3.connect(":memory:")) as connection:
+        connection.deserialize(damaged)
         with pytest.raises(Corrupt):
             sqlite.read_database(connection, collector(io.BytesIO()), "database")
 
