@@ -85,9 +85,9 @@ def test_damaged_and_missing_files_are_corrupt(start):
     database.run(";".join(f"CREATE TABLE {name} SELECT seq FROM seq_1_to_5000" for name in ("corrupt", "torn", "gone")))
     docker("stop", database.id)
     (database.volume / "shop/gone.ibd").unlink()
-    with (database.volume / "shop/torn.ibd").open("r+b") as file:
-        file.seek(6 * 16384 + 500)
-        file.write(b"\xff" * 100)
+    torn, value = database.volume / "shop/torn.ibd", (2500).to_bytes(8)
+    assert value in torn.read_bytes()
+    torn.write_bytes(torn.read_bytes().replace(value, b"\xff" * 8))
     database.restart()
     for flag in ("integrity", "contents"):
         reading = database.read(flag)

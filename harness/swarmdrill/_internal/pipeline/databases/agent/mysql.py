@@ -46,7 +46,7 @@ def explain(output: str) -> DatabaseError:
     code = found[1]
     if code == "2002" and "1130 - " in found[2]:  # MariaDB wraps errors that precede the TLS handshake
         code = "1130"
-    if code == "1030" and re.search("Got error (126|127|134|175|176|180|194) ", found[2]):
+    if code == "1030" and re.search("Got error (126|127|134|175|176|180|194|1877) ", found[2]):
         return Corrupt("the table is damaged (error 1030)", code)
     for codes, kind, meaning in _ERRORS:
         if code in codes.split():
