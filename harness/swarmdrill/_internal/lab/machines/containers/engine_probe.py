@@ -111,4 +111,4 @@ def _find_config_parse_error(image: str, host: Host, daemon_json: str) -> str:
 
 
 def _run_arguments(*arguments: str) -> tuple[str, ...]:
-    return ("run", "--rm", "--network=none", *privilege_probe.PROBE_LABEL_ARGS, *arguments)
+    return ("run", "--rm", "--network=none", "--pull=never", *privilege_probe.PROBE_LABEL_ARGS, *arguments)

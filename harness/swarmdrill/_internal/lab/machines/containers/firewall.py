@@ -30,7 +30,7 @@ def start(host: Host, plan: Plan, labels: Sequence[str], allowed_destinations: S
     variables = (f"--env=PROGRAM={FIREWALL_SCRIPT.read_text(encoding='utf-8')}", f"--env=LAB={json.dumps(lab_config)}")
     options = ("--detach", f"--name={name}", *_PRIVILEGES, *labels, *variables)
     try:
-        host.docker("run", *options, plan.machine["image"], *_RUN_SCRIPT)
+        host.docker("run", *options, "--pull=never", plan.machine["image"], *_RUN_SCRIPT)
         host.docker("exec", name, *_RUN_SCRIPT, "install")
     except ClientFailed as error:
         raise LabBroken(message("Cannot isolate the lab's network: {why}", why=error.stderr)) from None

@@ -65,7 +65,7 @@ def load_modules(image: str, host: Host) -> None:
     def try_load(module: str) -> bool:
         # Looking up a network interface of that name loads the module (`host.setup.requirements.load_kernel_module`).
         script = f"""python3 -ISc 'import socket; socket.if_nametoindex("{module}")'; ls {kernel.proc_file(module)}"""
-        run = ("run", "--rm", "--network=none", "--cap-add=SYS_MODULE", *PROBE_LABEL_ARGS)
+        run = ("run", "--rm", "--network=none", "--pull=never", "--cap-add=SYS_MODULE", *PROBE_LABEL_ARGS)
         return bool(host.docker(*run, image, "sh", "-c", f"{script} || true"))
 
     if not kernel.is_loaded(kernel.BR_NETFILTER) and not try_load(kernel.BR_NETFILTER):
@@ -103,5 +103,5 @@ def _boot_id() -> str:
 
 
 def _container_succeeds(host: Host, *arguments: str) -> bool:
-    command = host.docker_command("run", "--rm", "--network=none", *PROBE_LABEL_ARGS, *arguments)
+    command = host.docker_command("run", "--rm", "--network=none", "--pull=never", *PROBE_LABEL_ARGS, *arguments)
     return host.run(command, timeout=CALL_TIMEOUT_SECONDS).ok

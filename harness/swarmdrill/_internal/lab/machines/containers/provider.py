@@ -189,6 +189,7 @@ class Containers:
         return {
             "image": made_from,
             "run_arguments": [
+                "--pull=never",  # the image is built here, and anyone could publish another under its name
                 *COMMON_RUN_ARGS,
                 *privileges.run_arguments(),
                 *CGROUP_RUN_ARGS,
