@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from dataclasses import asdict, replace
 from pathlib import Path
 
-from swarmdrill._internal.pipeline.databases import agent
-from swarmdrill._internal.pipeline.databases.agent.protocol import ROW, CopyReport, Reading, Table, Target
+from swarmdrill._internal.pipeline.data.databases import agent
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import ROW, CopyReport, Reading, Table, Target
 
 # The container's own address, on its loopback interface. Servers treat clients from it as remote.
 ADDRESS = "192.0.2.1"

@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 
 from product.databases import differences
-from swarmdrill._internal.pipeline.databases.agent.protocol import Account
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import Account
 
 pytestmark = pytest.mark.nightly
 

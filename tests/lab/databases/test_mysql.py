@@ -3,7 +3,7 @@
 import pytest
 
 from product.databases import differences, docker
-from swarmdrill._internal.pipeline.databases.agent.protocol import Account
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import Account
 
 SHOP = {"MARIADB_DATABASE": "shop", "MARIADB_USER": "shop", "MARIADB_PASSWORD": "it's \\secret"}
 SCHEMA = r"""

@@ -9,10 +9,16 @@ from pathlib import Path
 
 import pytest
 
-from swarmdrill._internal.pipeline.databases.agent import contents, mysql, mysql_catalog, postgresql, redis, sqlite
-from swarmdrill._internal.pipeline.databases.agent.errors import Corrupt, DatabaseError, Forbidden, Missing, Unavailable
-from swarmdrill._internal.pipeline.databases.agent.protocol import ROW, ReadRequest, Target
-from swarmdrill._internal.pipeline.databases.agent.redis_settings import find_settings
+from swarmdrill._internal.pipeline.data.databases.agent import contents, mysql, mysql_catalog, postgresql, redis, sqlite
+from swarmdrill._internal.pipeline.data.databases.agent.errors import (
+    Corrupt,
+    DatabaseError,
+    Forbidden,
+    Missing,
+    Unavailable,
+)
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import ROW, ReadRequest, Target
+from swarmdrill._internal.pipeline.data.databases.agent.redis_settings import find_settings
 
 
 def collector(records, *ignore):

@@ -23,7 +23,7 @@ from swarmdrill._internal.observe.observer import read_user_objects
 from swarmdrill._internal.pipeline.backups import backup_checks, transfer
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
-from swarmdrill._internal.pipeline.databases.interference import require_steps_unaffected_by_writer
+from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.recovery import check_recovery, create_observer

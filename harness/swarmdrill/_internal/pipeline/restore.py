@@ -16,7 +16,7 @@ from swarmdrill._internal.observe.observer import read_node_ids
 from swarmdrill._internal.observe.raft_logs import read_raft_log
 from swarmdrill._internal.pipeline.backups import backup_checks
 from swarmdrill._internal.pipeline.context import Deployment, Journal
-from swarmdrill._internal.pipeline.databases.interference import require_steps_unaffected_by_writer
+from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.disaster_impact import assess_state_impact, find_state_source
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles, wait_for_leader
 from swarmdrill._internal.pipeline.monitoring import probes

@@ -12,7 +12,7 @@ from fakes.simulator.files import ShellError
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.commands.certify.run import run_drill
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.databases.agent.protocol import CopyReport
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport
 from swarmdrill._internal.pipeline.outcome import STORED_OUTCOME
 from swarmdrill._internal.pipeline.request.compose_file import read_compose
 from swarmdrill._internal.pipeline.request.drill_file import read_drill

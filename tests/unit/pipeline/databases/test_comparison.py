@@ -9,10 +9,10 @@ from fakes.simulator.commands.database import write_rows
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.database_contents import list_damage, list_undecided_tables
 from swarmdrill._internal.pipeline.data.containers import ContainerMount, RunningContainer
-from swarmdrill._internal.pipeline.databases import snapshots
-from swarmdrill._internal.pipeline.databases.agent.protocol import Reading
-from swarmdrill._internal.pipeline.databases.comparison import History, compare_contents
-from swarmdrill._internal.pipeline.databases.discovery import locate_files
+from swarmdrill._internal.pipeline.data.databases import snapshots
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import Reading
+from swarmdrill._internal.pipeline.data.databases.comparison import History, compare_contents
+from swarmdrill._internal.pipeline.data.databases.discovery import locate_files
 
 NOW = 1000
 EXPIRY_BY_SUFFIX = {"": 0, "-": NOW - 1, "+": NOW + 60}
@@ -75,6 +75,11 @@ def test_rows(snapshot, monkeypatch, rows_per_part, previous, before, after, res
 def test_a_row_that_the_restarted_application_may_have_changed(snapshot, initial, rewrites, is_damage):
     contents = compare_contents(History(snapshot(initial), (), (snapshot("a1"),)), snapshot("a2", rewrites))
     assert describe(contents) == ("t has other values in 1 of 1 rows" if is_damage else "t is undecided")
+
+
+def test_statistics_that_came_back_with_the_files_excuse_nothing(snapshot):
+    history = History(last_backup=(snapshot("a1 b1", rewrites=5),))
+    assert describe(compare_contents(history, snapshot("a1", rewrites=5))) == "t lacks 1 of 2 rows"
 
 
 @pytest.mark.parametrize(("restored", "result"), [("", "t lacks 2 of 2 rows"), ("a1", "t lacks 1 of 2 rows")])

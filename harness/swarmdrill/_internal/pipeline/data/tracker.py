@@ -36,11 +36,11 @@ from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.data import commands, steady_queries
+from swarmdrill._internal.pipeline.data.databases.tracker import DatabaseTracker
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.inventory import require_listed_stores, take_inventory
 from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare, summarize_manifest
 from swarmdrill._internal.pipeline.data.nodes import Scan, Scanner, describe_originals
-from swarmdrill._internal.pipeline.databases.tracker import DatabaseTracker
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.drill_file import CustomName
 

@@ -6,10 +6,10 @@ from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
 from swarmdrill._internal.judge.expectation_model import DatabaseAccess, RestoredDatabase
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.data.containers import running_containers
+from swarmdrill._internal.pipeline.data.databases import remote
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import ReadRequest
+from swarmdrill._internal.pipeline.data.databases.discovery import FoundDatabase, find_databases, service_of
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.databases import remote
-from swarmdrill._internal.pipeline.databases.agent.protocol import ReadRequest
-from swarmdrill._internal.pipeline.databases.discovery import FoundDatabase, find_databases, service_of
 
 
 class DatabaseReader:

@@ -13,12 +13,12 @@ from swarmdrill._internal.judge.database_model import Database, DatabaseState
 from swarmdrill._internal.judge.database_writes import complete_writes, find_live_losses
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.data.containers import RunningContainer
-from swarmdrill._internal.pipeline.databases import remote
-from swarmdrill._internal.pipeline.databases.agent.protocol import CopyReport, Reading, ReadRequest, WriteRequest
-from swarmdrill._internal.pipeline.databases.comparison import History, compare_contents
-from swarmdrill._internal.pipeline.databases.discovery import FoundDatabase
-from swarmdrill._internal.pipeline.databases.snapshots import Snapshot
-from swarmdrill._internal.pipeline.databases.writer import Writer
+from swarmdrill._internal.pipeline.data.databases import remote
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport, Reading, ReadRequest, WriteRequest
+from swarmdrill._internal.pipeline.data.databases.comparison import History, compare_contents
+from swarmdrill._internal.pipeline.data.databases.discovery import FoundDatabase
+from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
+from swarmdrill._internal.pipeline.data.databases.writer import Writer
 
 
 @dataclass

@@ -17,8 +17,8 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.ssh import CommandTimeout
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.shell import CommandFailed
+from swarmdrill._internal.pipeline.data.databases.agent import protocol
 from swarmdrill._internal.pipeline.data.nodes import READ_SECONDS
-from swarmdrill._internal.pipeline.databases.agent import protocol
 
 T = TypeVar("T")
 AGENT_FAILURES = (CommandFailed, CommandTimeout)

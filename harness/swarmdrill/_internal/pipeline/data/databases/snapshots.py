@@ -8,7 +8,7 @@ from itertools import accumulate
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from swarmdrill._internal.pipeline.databases.agent.protocol import ROW, Reading, Table
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import ROW, Reading, Table
 
 Row = tuple[int, int, int]  # the hashes of its key and its value, and the time at which it expires or 0
 ROWS_PER_PART = 50_000

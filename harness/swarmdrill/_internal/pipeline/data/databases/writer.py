@@ -11,8 +11,8 @@ from itertools import count, pairwise
 from swarmdrill._internal.judge.database_model import ExpectedWrites, Ranges
 from swarmdrill._internal.judge.database_writes import to_ranges
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.databases import remote
-from swarmdrill._internal.pipeline.databases.agent.protocol import WriteEvent, WriteRequest
+from swarmdrill._internal.pipeline.data.databases import remote
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import WriteEvent, WriteRequest
 
 # Each start has its own range of numbers, because the last numbers of a writer that died with its node are unknown.
 _NUMBERS_PER_START = 1_000_000

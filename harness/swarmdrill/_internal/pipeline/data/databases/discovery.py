@@ -10,9 +10,9 @@ from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.recording import hmac_digest
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.data.containers import ContainerMount, RunningContainer
+from swarmdrill._internal.pipeline.data.databases import remote
+from swarmdrill._internal.pipeline.data.databases.agent import protocol
 from swarmdrill._internal.pipeline.data.declared import DeclaredData, why_bind_unsupported
-from swarmdrill._internal.pipeline.databases import remote
-from swarmdrill._internal.pipeline.databases.agent import protocol
 from swarmdrill._internal.pipeline.request.databases import DatabaseAccount, DatabaseEntry
 
 _MAX_UNLISTED_FILES = 5  # SQLite files per task; some applications keep one for each of their users

@@ -16,12 +16,12 @@ from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.database_model import Database, DatabaseState
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.data.containers import RunningContainer, all_containers
+from swarmdrill._internal.pipeline.data.databases import discovery, remote
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport, Reading
+from swarmdrill._internal.pipeline.data.databases.comparison import History
+from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
+from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.databases import discovery, remote
-from swarmdrill._internal.pipeline.databases.agent.protocol import CopyReport, Reading
-from swarmdrill._internal.pipeline.databases.comparison import History
-from swarmdrill._internal.pipeline.databases.snapshots import Snapshot
-from swarmdrill._internal.pipeline.databases.tracked import TrackedDatabase
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 
 _OPEN_SECONDS = 90  # a server without a health check may still be creating its files

@@ -13,7 +13,7 @@ from itertools import pairwise
 from typing import get_args
 
 from swarmdrill._internal.judge.database_model import Activity, Contents, TableDifference
-from swarmdrill._internal.pipeline.databases.snapshots import Row, Snapshot, split_by_key
+from swarmdrill._internal.pipeline.data.databases.snapshots import Row, Snapshot, split_by_key
 
 _DIFFERENCES = ("missing", "changed", "outdated", "returned", "duplicated")
 _CLOCK_TOLERANCE_SECONDS = 2
@@ -155,7 +155,9 @@ class _RowComparison:
         if rewrites and before and before.container == self.current.container and table in before.tables:
             earlier = before.tables[table].rewrites or 0
             return rewrites - earlier if earlier <= rewrites else rewrites  # a table that is created again starts at 0
-        return rewrites
+        # A copy of the server's files can bring its statistics back too.
+        saved = {each.tables[table].rewrites for each in (*self.previous, *self.window) if table in each.tables}
+        return None if rewrites and rewrites in saved else rewrites
 
 
 def _expired_keys(rows: Sequence[Row], later: Snapshot) -> set[int]:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.pipeline.databases.agent.protocol import WRITER_NAME
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import WRITER_NAME
 from swarmdrill._internal.pipeline.execution.steps import StepRun, title_of
 
 
