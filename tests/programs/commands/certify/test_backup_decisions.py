@@ -67,6 +67,7 @@ class Swarm:
         }
         self.service = {"ID": "db", "Spec": {"Name": "db", "Mode": {"Replicated": {}}, "TaskTemplate": self.template}}
         self.task = {"ServiceID": "db", "DesiredState": "running", "Status": {"State": "running"}}
+        self.standalone = []
         shutil.copytree(SCRIPTS, root / "scripts")
         self.write("restic", RESTIC).chmod(0o755)
 
@@ -81,6 +82,7 @@ class Swarm:
         labels = {"com.docker.swarm.task.name": "db.1.x", "com.docker.swarm.service.name": "db"}
         container = {"Id": "c", "State": "running", "Status": "Up", "Labels": labels}
         answers = {"nodes": self.nodes, "services": [self.service], "tasks": [self.task], "containers": [container]}
+        answers["containers"] += self.standalone
         for name, answer in answers.items():
             self.write(name, json.dumps(answer))
         self.write("scripts/backup.conf", SETTINGS + settings)
@@ -129,6 +131,7 @@ def test_tasks_stop_on_paused_nodes_before_docker_and_managers_start_first(swarm
         ("auto-remove", lambda swarm: swarm.write("list_auto_removed", "import on w\n")),
         ("rollback-loss", lambda swarm: swarm.deploy_new_version(Placement={})),
         ("rollback-loss", lambda swarm: swarm.deploy_new_version(RestartPolicy={"Condition": "on-failure"})),
+        ("rollback-loss", lambda swarm: swarm.deploy_new_version(RestartPolicy={"MaxAttempts": 3})),
         ("low-space", lambda swarm: swarm.write("packed_bytes", f"{10**14}\n")),
     ],
 )
@@ -138,6 +141,22 @@ def test_an_unsafe_condition_is_refused_until_it_is_overridden(swarm, override, 
     assert override in swarm.output.splitlines()[-1]
     assert swarm.run("backup", f"--allow={override}") == 0, swarm.output
     assert swarm.run("restore", "--yes") == 0, swarm.output
+
+
+def test_max_attempts_is_no_obstacle_without_an_earlier_version(swarm):
+    swarm.template["RestartPolicy"] = {"MaxAttempts": 3}
+    assert swarm.run("backup") == 0, swarm.output
+
+
+def test_a_drained_node_is_refused_only_for_a_container_on_an_overlay_network(swarm):
+    network = {"NetworkID": "x" * 25}
+    container = {"Id": "s", "Names": ["/solo"], "State": "running", "NetworkSettings": {"Networks": {"n": network}}}
+    swarm.standalone.append(container)
+    swarm.nodes[1]["Spec"]["Availability"] = "drain"
+    swarm.assert_refuses("solo on w", "backup")
+    assert swarm.run("backup", "--allow=drained-node") == 0, swarm.output
+    network["NetworkID"] = "b" * 64  # a bridge
+    assert swarm.run("backup") == 0, swarm.output
 
 
 def test_a_finished_job_is_no_obstacle(swarm):
@@ -210,3 +229,17 @@ def test_a_restore_needs_to_be_told_about_lost_and_new_nodes(swarm):
     assert "db.1 had its data on w" in swarm.output
     swarm.nodes = [node("w")]
     swarm.assert_refuses("More than half", "restore", "--yes", "--nodes=w", "--without=m")
+
+
+@pytest.mark.parametrize(("volume", "status"), [("app_rows", 0), ("other", 1)])
+def test_the_manuals_recipe_extracts_a_volume_or_says_that_it_is_missing(swarm, volume, status):
+    manual = (Path(__file__).parents[4] / "docs/production-backup.md").read_text()
+    recipe = manual.partition("\n(\n")[2].partition("\n)\n")[0].replace("/opt/swarm/swarm-backup", ".")
+    swarm.write("volumes", json.dumps({"Volumes": [{"Name": volume, "Mountpoint": "/rows"}]}))
+    swarm.write("saved/rows/table")
+    restic = "restic() { if [[ $3 == *.json ]]; then cat volumes; else tar -cC saved rows; fi; }"
+    swarm.write("backup.conf", "ssh() { echo /rows; }\n" + restic)
+    process = subprocess.run(["bash", "-c", recipe], cwd=swarm.root, capture_output=True, text=True, check=False)
+    assert process.returncode == status
+    assert ("Cannot find app_rows" in process.stderr) == bool(status)
+    assert (swarm.root / "rows/table").exists() == (status == 0)

@@ -291,7 +291,8 @@ def test_a_run_that_ends_early_restarts_and_unpins_its_services(tmp_path, ending
     command = ["bash", "-c", INTERRUPTED_RUN, "backup", SCRIPTS, ending]
     process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert process.returncode == 1
-    assert process.stderr == "Starting Docker.\nRestarting db.\n"
+    notice = "Interrupted, so this run is incomplete. Wait while it cleans up.\n" if "kill" in ending else ""
+    assert process.stderr == notice + "Starting Docker.\nRestarting db.\n"
     forced_restart = '[1,{"swarm-backup.pins":""}]'  # ForceUpdate is raised, and the label is still there
     unpinning = "[null,{}]"  # the label is removed
     assert (tmp_path / "updates").read_text().split() == [forced_restart, unpinning]

@@ -60,6 +60,20 @@ check_paused_nodes() {
         "Run \`docker node update --availability=active\` on it."
 }
 
+# A container joins a swarm network through a task, which a drained node does not accept.
+check_drained_nodes() {
+    local found host
+    found=$(jq -r '.[] | select(.Spec.Availability == "drain").Description.Hostname' <<< "$nodes" |
+        while read -r host; do
+            # The ID of a swarm network has 25 characters, and that of a local one 64.
+            jq -r --arg host "$host" '.[] | select(.State == "running" and .Labels["com.docker.swarm.task.id"] == null)
+                | select(any(.NetworkSettings.Networks[]?; .NetworkID | length == 25))
+                | "\(.Names[0][1:]) on \($host)"' "$spool/nodes/$host/containers.json" || exit
+        done) || return
+    refuse drained-node "$found" "a container on an overlay network cannot start again on a drained node." \
+        "Stop the container, or make the node active."
+}
+
 check_one_shot_tasks() {
     local found
     found=$(on "$manager" api /tasks | jq -r --slurpfile services "$spool/plan/services.json" '.[]
@@ -80,18 +94,21 @@ check_auto_removal() {
 }
 
 # Swarm keeps one earlier version of a service, which a temporary constraint or a forced update replaces.
+# The stop counts against max_attempts, and Swarm does not tell how many attempts are left.
 check_rollback_versions() {
-    local updated found
+    local updated running found
     updated=$(cat "$spool/plan/pinned"; awk '$3 != "any" { sub(/\.[^.]+$/, "", $1); print $1 }' "$spool/plan/tasks")
-    found=$(jq -r --arg updated "$updated" "def unpinned: $UNPIN;"'
+    running=$(sed -E 's/\.[^. ]+ .*//' "$spool/plan/tasks")
+    found=$(jq -r --arg updated "$updated" --arg running "$running" "def unpinned: $UNPIN;"'
         def version: unpinned | del(.TaskTemplate.ForceUpdate, .Mode.Replicated.Replicas)
             | (.TaskTemplate.ContainerSpec.Mounts, .TaskTemplate.Placement.Constraints) |= (. // [] | sort)
             | [paths(scalars) as $path | [$path, getpath($path)]] | sort;
-        .[] | select(.Spec.Name | IN($updated | split("\n")[]))
+        .[] | (if .Spec.TaskTemplate.RestartPolicy.MaxAttempts > 0 then $running else $updated end) as $at_risk
+        | select(.Spec.Name | IN($at_risk | split("\n")[]))
         | select(.PreviousSpec and (.PreviousSpec | version) != (.Spec | version)).Spec.Name
     ' "$spool/plan/services.json") || return
-    refuse rollback-loss "$found" "bringing it back takes an update, which would overwrite its rollback version." \
-        "A service needs none if it restarts on \`any\` and is constrained to the nodes with its data."
+    refuse rollback-loss "$found" "bringing it back may take an update, which would overwrite its rollback version." \
+        "A service needs none if it restarts on \`any\` without max_attempts, and is constrained to its data's nodes."
 }
 
 measure_node() { input=$spool/nodes/$1/paths on "$1" packed_bytes; }
@@ -108,7 +125,8 @@ check_space() {
 # Name every obstacle to the spool's plan, not only the first.
 check_plan() {
     local check status=0
-    for check in check_updates check_paused_nodes check_one_shot_tasks check_auto_removal check_rollback_versions; do
+    for check in check_updates check_paused_nodes check_drained_nodes \
+        check_one_shot_tasks check_auto_removal check_rollback_versions; do
         "$check" || status=1
     done
     return "$status"

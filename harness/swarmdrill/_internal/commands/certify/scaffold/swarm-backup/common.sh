@@ -99,6 +99,7 @@ finish() {
     local status=$? job
     set +e
     trap '' HUP INT PIPE TERM
+    [[ ! ${interrupted:-} ]] || say "Interrupted, so this run is incomplete. Wait while it cleans up."
     for job in $(jobs -p); do pkill -P "$job"; done
     wait
     rm -rf "$spool"
@@ -115,7 +116,7 @@ begin() {
     [[ ! -e $pending || (-f $pending/pinned && -f $pending/managers) ]] ||
         fail "These scripts did not create $pending. Move it, or choose another WORK_DIR. Nothing was changed."
     trap finish EXIT
-    trap 'exit 1' HUP INT PIPE TERM
+    trap 'interrupted=yes; exit 1' HUP INT PIPE TERM
     rm -rf "$scratch"
     mkdir -p "$spool"
 }

@@ -1,7 +1,7 @@
 # shellcheck shell=bash source-path=SCRIPTDIR disable=SC2154
 # Load backup.conf, and refuse settings that would fail halfway.
 
-OVERRIDES=(update paused-node one-shot auto-remove rollback-loss low-space)
+OVERRIDES=(update paused-node drained-node one-shot auto-remove rollback-loss low-space)
 
 check_encoding() {
     if [[ ! -f $1 ]] || ! grep -qE $'\r|^\xef\xbb\xbf' "$1"; then return 0; fi
