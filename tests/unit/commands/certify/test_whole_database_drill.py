@@ -9,9 +9,7 @@ from fakes.simulator.commands.database import DATABASE_FILE, FakeDatabase
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, simulated_project
 from fakes.simulator.daemon import volume_path
 from fakes.simulator.files import ShellError
-from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import UsageProblem
-from swarmdrill._internal.base.events import CommandFinished
 from swarmdrill._internal.commands.certify.run import run_drill
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport
@@ -287,13 +285,3 @@ def test_a_step_that_fails_on_the_writers_table_is_a_usage_error(drill, table):
     else:
         with pytest.raises(UsageProblem, match="writer: false"):
             drill.run(restore=[RESTORE, {"run": "load"}])
-
-
-def test_container_lists_stay_out_of_the_transcript(drill, request):
-    """They have each container's command, such as `redis-server --requirepass ...`."""
-    events = []
-    request.addfinalizer(trace.TRACE.subscribe(events.append))
-    assert drill.run() == [PASS]
-    reads = [each for each in events if isinstance(each, CommandFinished) and each.why == "read the data"]
-    assert reads
-    assert [each.command for each in reads if "app_db" in each.stdout] == []

@@ -128,6 +128,9 @@ back_up() {
     say "Copying the data."
     each_node copy_node || fail "The data could not be copied, and no backup was made."
     resume || status=1
+    for service in "${killed_to_move[@]}"; do
+        matches "$service" "${MAY_BE_KILLED[@]}" || echo "$service" >> "$spool/killed"
+    done
 
     (cd "$spool" && restic backup --quiet --tag="swarm-backup,$swarm_id" .)
     restic check --quiet

@@ -9,6 +9,8 @@ export PINS=swarm-backup.pins
 # shellcheck disable=SC2016
 UNPIN='(.Labels[env.PINS] // "" | split(",")) as $pins | del(.Labels[env.PINS])
     | .TaskTemplate.Placement.Constraints |= (. // []) - $pins'
+# The services of the tasks that move_task had to kill.
+killed_to_move=()
 
 all_nodes_ready() {
     find_manager && jq -e --arg gone "$(planned gone)" '
@@ -91,7 +93,7 @@ move_task() {
         ! grep -q "^$task $host " "$pending/tasks" || continue
         # The restart condition on-failure needs a task that was killed.
         if grep -q "^$1 $2 any " "$pending/tasks"; then on "$host" stop_container "$container" "$grace" > /dev/null
-        else on "$host" docker kill "$container" > /dev/null
+        else on "$host" docker kill "$container" > /dev/null && killed_to_move+=("${1%.*}")
         fi
         sleep 3
     done < <(awk -v task="$1" '$1 == task' <<< "$running"; awk -v home="$2" '$2 == home' <<< "$running")
