@@ -31,9 +31,11 @@ ssh() {
     uname*) echo "$1" ;;
     'api /nodes '* | 'api /services '* | 'api /tasks '*) cat "$(cut -d' ' -f2 <<< "${call/\//}")" ;;
     'api /services/db '*) jq '.[0]' services ;;
-    'api /containers'*) if [[ $1 == w && ! -e down ]]; then cat containers; else echo '[]'; fi ;;
+    'api /containers'*)
+        if [[ $1 == "$(cat host 2> /dev/null || echo w)" && ! -e down ]]; then cat containers; else echo '[]'; fi ;;
     api*) echo '{"ID": "s1", "UnlockKey": "", "DockerRootDir": "/d"}' ;;
-    stop_docker*) [[ ! -e stays-down ]] || touch down ;;
+    stop_docker*) [[ ! -e stays-down ]] || touch down; [[ ! -e moves ]] || echo m > host ;;
+    'docker kill'*) rm host ;;
     list_killed* | list_auto_removed* | packed_bytes*) cat "${call%% *}" 2> /dev/null || true ;;
     pack*) tar -c --transform='s,.*,d/swarm/certificates/swarm-node.crt,' nodes ;;
     esac
@@ -207,6 +209,15 @@ def test_after_killing_a_task_with_data_the_backup_is_stored_but_fails(swarm, mo
     assert swarm.run("backup", settings=settings) == status
     assert "restic backup" in swarm.calls
     assert ("--prune" in swarm.calls) == (status == 0)
+
+
+@pytest.mark.parametrize(("settings", "status"), [("", 1), ("MAY_BE_KILLED=(db)", 0)])
+def test_killing_a_task_to_move_it_back_counts_too(swarm, settings, status):
+    swarm.template["RestartPolicy"] = {"Condition": "on-failure"}
+    swarm.write("moves")
+    assert swarm.run("backup", settings=f"START_SECONDS=300 {settings}") == status
+    assert "docker kill" in swarm.calls
+    assert ("A task with data was killed: db." in swarm.output) == bool(status)
 
 
 def test_a_stateless_service_that_stays_down_fails_the_backup(swarm):
