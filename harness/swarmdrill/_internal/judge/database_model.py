@@ -83,6 +83,7 @@ class Contents:
     returned: tuple[Text, ...] = ()
     counters_behind: tuple[Text, ...] = ()
     tables: tuple[TableDifference, ...] = ()  # only those that differ
+    unread: tuple[Text, ...] = ()  # tables that could be read at some times, but not at all that the comparison needs
     # The newest of the compared rows: those that a new deployment has too, those added to it, or those written since
     # the previous backup.
     newest: Literal["initial", "seeded", "since-previous-backup"] = "initial"

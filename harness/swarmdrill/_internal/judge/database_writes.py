@@ -47,7 +47,11 @@ def find_live_losses(state: DatabaseState) -> Iterator[tuple[Cause, Message]]:
 
 def find_restore_losses(expected: ExpectedWrites, state: DatabaseState) -> Iterator[tuple[Cause, Message]]:
     """Report missing writes and torn transactions. Lag excuses only the newest writes, and never a gap."""
-    if not has_writer_tables(state):  # the backup may select its tables by name
+    if not state.writes:  # the backup may select its tables by name
+        return
+    if not has_writer_tables(state):  # they sort first and last, so in production one of the user's would be lost
+        text = message("only one of the writer's two tables is back, so the procedure may skip its first or last table")
+        yield Cause.WRITES_LOST, text
         return
     present = complete_writes(state)
     acknowledged = to_numbers(expected.last_backup)

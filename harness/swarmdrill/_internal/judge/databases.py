@@ -68,6 +68,9 @@ class DatabaseComparison:
         if (contents := self.required_contents) and (damage := list_damage(contents)):
             reason = self._reason(Cause.DATABASE_DIFFERS, join_messages(abridge(damage)))
             yield replace(reason, evidence=tuple(damage[:_MAX_EVIDENCE_LINES]))
+        elif contents and contents.rows and database.writes and self._is_nothing_back:
+            text = message("none of its {number} rows is back, nor are the writer's tables", number=contents.rows)
+            yield self._reason(Cause.DATABASE_DIFFERS, text)
 
     def _reason(self, cause: Cause, why: Message) -> Reason:
         name = str(self.database)
@@ -92,11 +95,18 @@ class DatabaseComparison:
         return self.database.permitted_lag > self.database.backup_interval
 
     @property
+    def _is_nothing_back(self) -> bool:
+        """Whether it has no write and no row of the last backup. Neither lag nor the application explains that."""
+        contents = self.state.contents
+        if contents is None or any(self.state.writes):
+            return False
+        return not self.state.rows or contents.rows == sum(table.missing for table in contents.tables)
+
+    @property
     def required_contents(self) -> Contents | None:
         """The comparison that decides; None if the database may be older than any that the drill recorded."""
         state, writes = self.state, self.database.writes
-        is_empty = not state.rows and not any(state.writes)  # no lag explains that
-        if not self.is_lagging or is_empty:
+        if not self.is_lagging or self._is_nothing_back:
             return state.contents
         reaches_previous_backup = writes is not None and database_writes.has_all(state, writes.previous_backup)
         return state.earlier_contents if reaches_previous_backup or not self._is_lag_longer_than_drill else None
@@ -120,6 +130,10 @@ class DatabaseComparison:
                 "It is older than the last backup, which a lag of {seconds:g} s permits. "
                 "Make the backup wait for the newest writes, or set max_lag.",
                 seconds=self.database.permitted_lag,
+            )
+        if contents.unread:
+            return message(
+                "These could not always be read, and were not compared: {names:,}", names=abridge(contents.unread)
             )
         if undecided := list_undecided_tables(contents):
             return message(

@@ -285,3 +285,39 @@ def test_a_step_that_fails_on_the_writers_table_is_a_usage_error(drill, table):
     else:
         with pytest.raises(UsageProblem, match="writer: false"):
             drill.run(restore=[RESTORE, {"run": "load"}])
+
+
+@pytest.mark.parametrize("table", [0, 1], ids=["first", "last"])
+def test_a_backup_that_skips_its_first_or_last_table_fails(drill, table):
+    drill.edit(AFTER_RESTORE, lambda content: content["writes"].pop(table))
+    assert drill.run() == [FAIL, "writes-lost"]
+
+
+def start_afresh(content):
+    content.update(writes=[], tables={"table orders": [("heartbeat", 1)]})
+
+
+def test_lag_does_not_excuse_a_database_that_has_only_new_rows(drill):
+    drill.database.reading = {"lag": 3600}
+    drill.edit(AFTER_RESTORE, start_afresh)
+    assert drill.run() == [FAIL, "database-differs"]
+
+
+@pytest.mark.parametrize(
+    ("change", "result"),
+    [
+        (start_afresh, [FAIL, "database-differs"]),
+        (lambda content: content["tables"]["table orders"].clear(), [PASS, "data-not-proven"]),
+    ],
+    ids=["nothing restored", "queue drained"],
+)
+def test_an_application_that_deletes_rows_does_not_excuse_a_total_loss(drill, change, result):
+    drill.edit(AFTER_BACKUP, lambda content: content["tables"]["table orders"].pop())
+    drill.edit(AFTER_RESTORE, change)
+    assert drill.run() == result
+
+
+def test_a_table_that_cannot_be_read_after_the_restore_is_not_proven(drill):
+    drill.project.when(AFTER_RESTORE, lambda: drill.database.reading.update(skipped={"table orders": "error 1296"}))
+    assert drill.run() == [PASS, "data-not-proven"]
+    assert "table orders" in drill.outcome.reasons[0].text

@@ -40,7 +40,9 @@ def compare_contents(history: History, current: Snapshot, *, since_previous_back
     window = (*history.previous_backup, *history.last_backup) if since_previous_backup else history.last_backup
     older = (*filter(None, [history.initial]), *previous)
     comparison = _RowComparison(history, window, older, previous, current)
-    unread = {name for each in (*window, current) for name in each.reading.skipped} | {*current.reading.corrupt}
+    tables = {name for each in (*window, current) for name in each.tables}
+    skipped = {name for each in (*window, current) for name in each.reading.skipped}
+    unread = skipped | {*current.reading.corrupt}
     objects = current.reading.objects
     expected = dict(reduce(operator.and_, ({*each.reading.objects.items()} for each in window)))
     lasting = set.intersection(*({*each.reading.objects} for each in window)) - unread
@@ -50,7 +52,7 @@ def compare_contents(history: History, current: Snapshot, *, since_previous_back
     missing = lasting - objects.keys()
     totals = Counter[str]()
     differences = []
-    for table in sorted({name for each in (*window, current) for name in each.tables} - missing - deleted - unread):
+    for table in sorted(tables - missing - deleted - unread):
         counts = comparison.count(table)
         totals.update(counts)
         if any(counts[each] for each in _DIFFERENCES):
@@ -65,6 +67,7 @@ def compare_contents(history: History, current: Snapshot, *, since_previous_back
         returned=_containers_first(deleted & objects.keys() - unread),
         counters_behind=tuple(sorted(behind)),
         tables=tuple(differences),
+        unread=tuple(sorted(tables & skipped)),
         newest="since-previous-backup" if totals["newest"] else "seeded" if totals["seeded"] else "initial",
     )
 
