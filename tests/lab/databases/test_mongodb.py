@@ -83,3 +83,10 @@ def test_missing_index_entry_is_corrupt(start_mongodb):
     database.run("""db.t.createIndex({n: 1});
         db.adminCommand({configureFailPoint: 'skipIndexNewRecords', mode: 'alwaysOn'}); db.t.insertOne({n: 1})""")
     assert database.read("integrity").corrupt == ["collection shop.t"]
+
+
+@pytest.mark.nightly
+def test_bitnami_secondary_is_read_with_the_primarys_password(start_mongodb):
+    database = start_mongodb("docker-entrypoint.sh", "--auth", MONGODB_INITIAL_PRIMARY_ROOT_PASSWORD="primary")
+    database.run("db.getSiblingDB('admin').createUser({user: 'root', pwd: 'primary', roles: ['root']})")
+    assert database.read_healthy().choices["admin"] == "root"

@@ -116,3 +116,14 @@ def test_server_without_variables_is_written_as_root(start):
     }
     with database.writing():
         database.read_healthy()
+
+
+@pytest.mark.nightly
+def test_bitnami_replica_is_read_with_the_primarys_password(start):
+    database = start("mysql", MARIADB_MASTER_ROOT_PASSWORD="primary", MARIADB_DATABASE="shop")
+    database.read_healthy()
+    database.run(
+        "DELETE FROM mysql.global_priv WHERE user = 'root' AND host <> 'localhost'; FLUSH PRIVILEGES;"
+        "ALTER USER root@localhost IDENTIFIED BY 'primary'"
+    )
+    assert database.read("contents").problem == ""

@@ -142,3 +142,12 @@ def test_redis_password_is_found(command):
     }
     settings = find_settings(command, {"PASSWORD": "a b", "FILE": "/secret"}, lambda path: files.get(path, ""))
     assert {words[1] for words in settings if words[0] == "requirepass"} == {"a b"}
+
+
+@pytest.mark.parametrize("name", ["redis", "valkey"])
+def test_bitnamis_configuration_counts_only_behind_its_script(name):
+    def read(path):
+        return {f"/opt/bitnami/{name}/etc/{name}.conf": "requirepass secret"}.get(path, "")
+
+    assert find_settings([f"/opt/bitnami/scripts/{name}/run.sh"], {}, read) == [["requirepass", "secret"]]
+    assert find_settings([f"{name}-server"], {}, read) == []

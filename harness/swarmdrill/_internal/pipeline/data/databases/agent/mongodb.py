@@ -45,6 +45,9 @@ class MongoDB(Server[Session]):
         setting = self.container.setting
         user = setting("MONGO_INITDB_ROOT_USERNAME", "MONGODB_INITDB_ROOT_USERNAME", "MONGODB_ROOT_USER") or "root"
         password = setting("MONGO_INITDB_ROOT_PASSWORD", "MONGODB_INITDB_ROOT_PASSWORD", "MONGODB_ROOT_PASSWORD")
+        if not password:  # Bitnami's secondaries have the primary's accounts
+            user = setting("MONGODB_INITIAL_PRIMARY_ROOT_USER", "MONGODB_PRIMARY_ROOT_USER") or "root"
+            password = setting("MONGODB_INITIAL_PRIMARY_ROOT_PASSWORD", "MONGODB_PRIMARY_ROOT_PASSWORD")
         return [Login(user, password), Login("")] if password else [Login("")]
 
     def _bitnami_setting(self, name: str) -> str:

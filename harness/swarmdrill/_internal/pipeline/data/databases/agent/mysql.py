@@ -71,7 +71,10 @@ class MySQL(Server[Client]):
         user = self._setting("ROOT_USER") or "root"
         stored = re.findall(r"""(?m)^password *= *(["']?)(.*)\1$""", self.container.read_text("/root/.my.cnf"))
         passwords = [self._setting("ROOT_PASSWORD"), *(password for _, password in stored), ""]
-        return [Login(user, password) for password in passwords]
+        logins = [Login(user, password) for password in passwords]
+        if password := self._setting("MASTER_ROOT_PASSWORD"):  # Bitnami's replicas have the primary's accounts
+            logins.append(Login(self._setting("MASTER_ROOT_USER") or "root", password))
+        return logins
 
     def application_login(self) -> Login | None:
         user = self._setting("USER")

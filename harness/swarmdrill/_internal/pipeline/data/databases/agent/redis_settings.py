@@ -7,6 +7,8 @@ import shlex
 from collections.abc import Callable, Mapping
 
 _VARIABLES = ("REDIS_ARGS", "REDIS_EXTRA_FLAGS", "VALKEY_EXTRA_FLAGS")
+# Bitnami's entry points write these, and name them only through variables of their own.
+_BITNAMI_FILES = ("/opt/bitnami/redis/etc/redis.conf", "/opt/bitnami/valkey/etc/valkey.conf")
 _SUBSTITUTION = re.compile(r"""(?:\$\(|`)\s*(?:cat\s+|<\s*)"?([^)`"]+)"?[)`]|\$\{(\w+)(?::?[-?]([^}]*))?\}|\$(\w+)""")
 
 
@@ -43,7 +45,9 @@ def find_settings(command: list[str], environment: Mapping[str, str], read: Call
             else:
                 current.append(word)
 
-    files = [word for words in commands for word in words if word.endswith((".conf", ".acl"))]
+    uses_bitnami_script = any(word.endswith("run.sh") for words in commands for word in words)
+    files = [*_BITNAMI_FILES] if uses_bitnami_script else []
+    files += [word for words in commands for word in words if word.endswith((".conf", ".acl"))]
     stored = []
     for path in files:
         for words in (_split(line) for line in read(path).splitlines() if not line.startswith("#")):
