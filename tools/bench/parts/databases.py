@@ -13,7 +13,7 @@ from bench.sides import ROOT
 from bench.today import Seconds
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import quoted
-from swarmdrill._internal.pipeline import databases
+from swarmdrill._internal.pipeline.data import databases
 
 ROWS = 1_000_000
 FILL = """
