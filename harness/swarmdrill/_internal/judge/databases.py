@@ -142,7 +142,7 @@ class DatabaseComparison:
                 names=abridge(undecided),
             )
         if contents.newest == "initial" and not any(self.state.writes):
-            return message("A new deployment has the same contents. Add rows with data.seed.")
+            return message("A new deployment may have the same contents. Add rows with data.change.")
         return ""
 
     @property

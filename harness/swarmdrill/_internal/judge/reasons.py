@@ -206,8 +206,8 @@ class Cause(StrEnum):
         Severity.WARNING,
         "The disaster destroyed data that `data` lists, and nothing shows that the application has it back.",
         message(
-            "Add test data with data.seed and a query that reads it. Restore files before their service starts, and "
-            "check that the volume is mounted where the application writes."
+            "For a database, do what the finding says. For other data, add test data with data.seed and a query that "
+            "reads it, restore files before their service starts, and mount the volume where the application writes."
         ),
     )
     DATA_DETACHED = (

@@ -116,6 +116,11 @@ def test_age_of_the_rows(snapshot, previous, last, newest, added_later):
     assert compare_contents(history, snapshot(last + added_later)).newest == newest
 
 
+@pytest.mark.parametrize("restored", ["a1", "a1 z1"])
+def test_no_row_counts_as_seeded_if_the_new_deployment_was_not_read(snapshot, restored):
+    assert compare_contents(History(last_backup=(snapshot("a1"),)), snapshot(restored)).newest == "initial"
+
+
 def test_with_lag_only_the_rows_of_the_previous_backup_are_required(snapshot):
     history = History(snapshot(), (snapshot("a1 b1"),), (snapshot("a1 c1"),))
     assert describe(compare_contents(history, snapshot("a1 b1"), since_previous_backup=True)) == ""

@@ -23,7 +23,7 @@ _CLOCK_TOLERANCE_SECONDS = 2
 class History:
     """A database's snapshots. Each backup has one from just before it, followed by those from after it."""
 
-    initial: Snapshot | None = None  # before the drill wrote any data
+    initial: Snapshot | None = None  # before the drill wrote any data; None if it could not be read then
     previous_backup: tuple[Snapshot, ...] = ()
     last_backup: tuple[Snapshot, ...] = ()
     before_restore: Snapshot | None = None
@@ -90,7 +90,7 @@ class _RowComparison:
         digest = self.current.digest(table)
         if all(each.digest(table) == digest for each in self.window):  # the usual case needs no rows
             initial, rows = self.history.initial, self.current.count(table)
-            is_seeded = initial is None or initial.digest(table) != digest
+            is_seeded = initial is not None and initial.digest(table) != digest
             is_newest = bool(self.previous) and all(each.digest(table) != digest for each in self.previous)
             return Counter(expected=rows, seeded=rows * is_seeded, newest=rows * is_newest)
         counts = Counter[str]()
@@ -110,7 +110,9 @@ class _RowComparison:
         initial = rows[self.history.initial] if self.history.initial else Counter()
         initial_keys, keys_in_window = {key for key, _ in initial}, {key for key, _ in ever}
         matching = expected.keys() & current.keys()
-        counts = Counter(expected=expected.total(), seeded=len(matching - initial.keys()))
+        counts = Counter(
+            expected=expected.total(), seeded=len(matching - initial.keys()) if self.history.initial else 0
+        )
         counts["newest"] = len(matching - old) if self.previous else 0
         for (key, value), number in (expected - current).items():
             if key in expired:

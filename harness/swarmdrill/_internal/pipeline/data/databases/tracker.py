@@ -121,7 +121,10 @@ class DatabaseTracker:
         parts = {"integrity": True, "try_login": found.is_listed, "try_write": found.entry.writer}
         snapshot = database.read(cluster, found.task, contents=self._unseeded is None, **parts)
         database.first = snapshot.reading
-        database.history = History(initial=snapshot if self._unseeded is None else self._unseeded.get(found.key))
+        initial = snapshot if self._unseeded is None else self._unseeded.get(found.key)
+        if initial is None and found.sqlite:  # the seed created the file
+            initial = replace(snapshot, reading=Reading())
+        database.history = History(initial)
         return database
 
     def start_writers(self, cluster: Cluster) -> bool:
