@@ -72,3 +72,12 @@ def test_task_that_may_exit_is_watched_longer_before_the_baseline(fields, second
 def test_global_service_without_a_node_has_not_failed_to_start():
     assert not fails_to_start(service(mode="global", wanted=0))
     assert fails_to_start(service(mode="global", wanted=0, crashed=tasks(1)))
+
+
+@pytest.mark.parametrize(
+    ("always_restarts", "scheduled", "is_final"), [(False, 0, True), (False, 1, False), (True, 0, False)]
+)
+def test_wait_may_end_early_only_if_swarm_starts_no_more_tasks(always_restarts, scheduled, is_final):
+    now = Observation({}, services={"web": service(always_restarts=always_restarts, scheduled=scheduled)})
+    (failure,) = check_services(Baseline(Observation({}, services={"web": SERVER})), now)
+    assert (failure.final_after is not None) is is_final

@@ -3,6 +3,7 @@
 The procedure dumps one file of a volume. `backup` and `restore` are correct, and each other script has one flaw.
 """
 
+import json
 from contextlib import suppress
 from itertools import count
 
@@ -516,3 +517,17 @@ def test_repair_restarts_a_service_that_swarm_does_not(drill):
     )
     assert drill.run("destination-down", "killed", backup=stop_on_error) == [1, "left-down-after-fault"]
     assert drill.results("killed") == {"holds"}
+
+
+def test_node_outage_spares_the_leader_and_the_follower_that_takes_the_backup(fake_time, tmp_path):
+    with simulated_project(fake_time, tmp_path, managers=3) as project:
+        drill = FaultDrill(project)
+        assert drill.run("node-down", more_steps=[{"run": "true", "on": "any-follower"}]) == [0]
+        assert drill.report["trials"][0]["backup_failed"] is False
+
+
+def test_uploads_are_watched_on_the_machine_that_has_the_s3_server(drill):
+    starts = []
+    drill.project.handlers.add(".*systemctl restart swarmdrill-watch@watch-backup", starts.append)
+    assert drill.run("killed", keep=[], servers=use_server(drill.project, drill.shell, "s3")) == [0]
+    assert {each.daemon.name for each in starts if json.loads(each.stdin)["bucket_url"]} == {"client"}

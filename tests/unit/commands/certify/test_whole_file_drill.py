@@ -215,3 +215,19 @@ def test_query_that_fails_before_the_backup_is_a_usage_error(drill):
 def test_listed_path_that_no_task_mounts_is_a_usage_error(drill):
     with pytest.raises(UsageProblem, match="no running task has a volume"):
         drill.run({"volumes": ["db:/elsewhere"]})
+
+
+def test_query_of_seeded_data_is_evidence_without_a_change_step(drill):
+    assert drill.run(QUERIED | {"volumes": [], "change": []}) == PASS
+
+
+def test_listed_volume_of_a_service_without_tasks_is_a_usage_error(drill):
+    with pytest.raises(UsageProblem, match="No node has it"):
+        drill.run(services={"db": DATABASE | {"deploy": {"replicas": 0}}, "web": DATABASE | {"volumes": []}})
+
+
+def test_deleted_file_must_not_return_after_a_custom_disaster_that_empties_the_volume(drill):
+    delete = drill.step(lambda: drill.write({"photo": None} if len(drill.backups) == 1 else {}))
+    restore = drill.step(lambda: drill.write(drill.backups[0] | drill.backups[1]))
+    disaster = {"name": "emptied", **drill.step(lambda: drill.daemon.files.remove(f"{drill.root}/*"))}
+    assert drill.run({"change": [delete]}, disasters=[disaster], restore=[restore, RESTART]) == [LOSS, "data-stale"]

@@ -360,3 +360,7 @@ def test_replaced_node_keeps_the_files_beside_its_mounted_data_root(upgrade):
     project.handlers.add("tar --extract --gzip --preserve.*", lambda command: uploads.extend(json.loads(command.stdin)))
     assert upgrade.run() == [0]
     assert uploads == ["/var/lib/shop/settings"] * 2  # for the upgrade and for the rollback
+
+
+def test_redeployment_that_does_nothing_is_no_rollback(upgrade):
+    assert upgrade.run(restore=[DO_NOTHING], judge={"ids": "any"}) == [1, "no-way-back"]

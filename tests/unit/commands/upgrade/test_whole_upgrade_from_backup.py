@@ -99,6 +99,7 @@ def test_services_that_cannot_run_in_the_lab_are_listed_as_not_covered(rehearsal
     rehearsal.world.daemons["manager3"].rejected_services["shop"] = "invalid mount config"
     assert rehearsal.run() == 0
     assert [each.split()[0] for each in rehearsal.report["not_covered"] if "did not run" in each] == ["shop", "idle"]
+    assert rehearsal.project.docker("service inspect --format {{.Spec.Mode.Replicated.Replicas}} shop") == "0\n"
 
 
 def test_backup_of_which_no_service_runs_gives_no_verdict(rehearsal):

@@ -324,3 +324,10 @@ def test_image_that_is_pinned_to_a_digest_runs_under_its_tag(verify):
 def test_unlisted_mount_does_not_excuse_another_error(verify):
     verify.daemon.rejected_services["app_db"] = "exec format error"
     assert verify.run(data={}) == [1, "not-serving"]
+
+
+@pytest.mark.parametrize(("error", "status"), [("no such table: orders", 1), ("connection refused", 3)])
+def test_limits_of_the_lab_excuse_a_failed_query_but_not_a_missing_table(verify, error, status):
+    verify.project.handlers.reply(r"head \S+ /run/\S+\.err", error)
+    query = {"service": "db", "exec": "cat /data/orders", "min": 100}
+    assert verify.run(endpoint_mode="vip", data={"queries": [query]}) == [status, "query-mismatch"]
