@@ -282,3 +282,13 @@ def test_a_databases_contents_stand_for_its_own_files_only(volume, restore, is_l
     baseline = replace(baseline, data=replace(baseline.data, databases={"db": database}))
     now = replace(now, data=replace(now.data, databases={"db": state}))
     assert [each.cause for each in check_data(baseline, now)] == causes
+
+
+@pytest.mark.parametrize(("missing", "causes"), [((), []), (("role shop",), ["data-stale"])])
+def test_only_an_undamaged_database_outweighs_an_old_marker(missing, causes):
+    baseline, now = observe_volume((FileGroup("marker", "earlier"), FileGroup("file", "same", inherited=True)))
+    database = Database("db", "db", "node", stores=("v",), is_listed=False)
+    state = DatabaseState("node", contents=Contents(missing=missing, newest="since-previous-backup"))
+    baseline = replace(baseline, data=replace(baseline.data, databases={"db": database}))
+    now = replace(now, data=replace(now.data, databases={"db": state}))
+    assert [each.cause for each in check_data(baseline, now)] == causes
