@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.pipeline.data.containers import running_containers
 
 
@@ -15,6 +16,6 @@ def test_the_list_is_not_recorded(request):
 
     events = []
     request.addfinalizer(trace.TRACE.subscribe(events.append))
-    listed(None, why="")
+    listed(None, why=NO_MESSAGE)
     running_containers(SimpleNamespace(engine=SimpleNamespace(listed=listed)))
     assert ["secret" in each.stdout for each in events] == [True, False]

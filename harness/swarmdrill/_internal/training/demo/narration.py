@@ -119,7 +119,7 @@ NARRATIONS = (
         message("A listing shows the leader's view. Only a request proves that a service works."),
     ),
     Narration(
-        r"damage|^lose |loses|lost$|^kill |fails|forgets|^delete the task database",
+        r"damage|^disaster|^lose |loses|lost$|^kill |fails|forgets|^delete the task database",
         message("This is the deliberate fault."),
         message("What is left, and on which machine?"),
     ),

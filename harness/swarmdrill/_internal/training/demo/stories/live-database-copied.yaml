@@ -10,9 +10,9 @@ questions:
       en: Both copies exited 0, and PostgreSQL has passed its health check. What will a check of the whole database find?
       ja: どちらのコピーも終了コード0で終わり、PostgreSQLはヘルスチェックに合格しました。データベース全体を確認すると、何が見つかるでしょうか。
     choices:
+      - {en: "An empty database.", ja: データベースは空である。}
       - {en: "Nothing, because PostgreSQL has recovered as it does after a crash.", ja: クラッシュ後と同じように復旧したので、問題はない。, if: held}
       - {en: "Corruption, although the orders match.", ja: 注文は一致するが、データベースは壊れている。, if: refuted}
-      - {en: "An empty database.", ja: データベースは空である。}
     verdict: the swarm has recovered
     why:
       en: >-
