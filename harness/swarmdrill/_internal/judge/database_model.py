@@ -58,7 +58,7 @@ class Database:
 
 @dataclass(frozen=True)
 class TableDifference:
-    """How a table differs in the rows that stayed the same throughout the backup. The numbers count rows."""
+    """The differences in those rows of a table that stayed the same throughout the backup, as counts of rows."""
 
     name: Text
     expected: int

@@ -113,14 +113,14 @@ class DatabaseComparison:
 
     @property
     def unread_reason(self) -> str:
-        """Why the database was not read; empty if it was."""
+        """The reason why the database was not read; empty if it was."""
         if self.database.problem or not self.state.problem:
             return self.database.problem
         return self.state.detail or message("{service} has no running task", service=self.database.service)
 
     @property
     def doubt(self) -> str:
-        """Why a restored database without findings is still not proven to be back; empty if it is."""
+        """The reason why a restored database without findings is still not proven to be back; empty if it is."""
         contents = self.required_contents
         if self.unread_reason:
             return self.unread_reason

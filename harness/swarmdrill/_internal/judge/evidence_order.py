@@ -17,7 +17,7 @@ from swarmdrill._internal.judge.results import Coverage, NotChecked
 
 @dataclass(frozen=True)
 class Evidence:
-    """What a drill saw of one store. A checkpoint is the observation after a backup or a restore."""
+    """A drill's observations of one store. A checkpoint is the observation after a backup or a restore."""
 
     store: Store
     checkpoints: Sequence[Checkpoint]

@@ -531,3 +531,11 @@ def test_uploads_are_watched_on_the_machine_that_has_the_s3_server(drill):
     drill.project.handlers.add(".*systemctl restart swarmdrill-watch@watch-backup", starts.append)
     assert drill.run("killed", keep=[], servers=use_server(drill.project, drill.shell, "s3")) == [0]
     assert {each.daemon.name for each in starts if json.loads(each.stdin)["bucket_url"]} == {"client"}
+
+
+@pytest.mark.parametrize("phase", ["backup", "restore"])
+def test_a_step_that_fails_on_the_database_writers_table_is_a_usage_error(drill, phase):
+    def fail_on_writer(shell):
+        raise ShellError("ERROR: permission denied for table a_swarmdrill_writes")
+
+    assert drill.run("destination-full", **{phase: fail_on_writer}) == [2]

@@ -31,6 +31,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
+from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.deploy import deploy_workload
 from swarmdrill._internal.pipeline.execution import network, servers
 from swarmdrill._internal.pipeline.faults import outage_faults, storage_faults, watcher
@@ -252,7 +253,10 @@ class _FaultDrill:
 
     def _restore_good_backup(self, backup: GoodBackup) -> RestoreObservation:
         generations = self._generations(backup.contents)
+        step_runs = self._deployment.context.step_runner.runs
+        first_step_index = len(step_runs)
         self._last_restore = self.restores.restore_after_disaster(backup.files, generations, NEW_BACKUP_GENERATIONS)
+        require_steps_unaffected_by_writer(step_runs[first_step_index:])
         return self._last_restore
 
     def _recover_if_needed(self, good_backup: GoodBackup) -> bool:

@@ -22,6 +22,7 @@ from swarmdrill._internal.lab.workload.objects import list_object_names
 from swarmdrill._internal.observe.observer import read_user_objects
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment
+from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 from swarmdrill._internal.pipeline.execution.steps import title_of
@@ -94,6 +95,7 @@ class BackupRunner:
         """Change the data and run a backup. Return its observation, and any lab failures that may explain a bad one."""
         first_step_index = len(self._context.step_runner.runs)  # earlier steps cannot explain this backup's failures
         backup = self._run_normal_backup(self.change_data())
+        require_steps_unaffected_by_writer(self._context.step_runner.runs[first_step_index:])
         return backup, find_lab_failures(self._context, assess_backup(backup).failures, first_step_index)
 
     def run_trial(self, fault: Fault, inject: Injector) -> tuple[FaultTrial, PendingRestore | None]:
