@@ -212,3 +212,10 @@ def test_directory_with_a_mount_point_stays(state: Path, tmp_path: Path, monkeyp
     (tmp_path / "mounts").write_text(f"/dev/vdb1 {state}/vagrant-home/boxes ext4 rw 0 0\n")
     assert remove_state() == [f"not removed: {state / 'vagrant-home'}: it contains a mount point"]
     assert (state / "vagrant-home" / "boxes" / "metadata").exists()
+
+
+def test_the_command_that_removes_the_keys_quotes_their_path(tmp_path, monkeypatch):
+    keys = tmp_path / "a checkout" / "keys"
+    keys.mkdir(parents=True)
+    monkeypatch.setattr(state_removal.locations, "state_directory", lambda: keys.parent)
+    assert f"`rm -r '{keys}'`" in state_removal.describe_kept_keys()

@@ -6,6 +6,7 @@ enough: each of its entries must also be one that swarmdrill or its Makefile cre
 
 import os
 import re
+import shlex
 import shutil
 import stat
 from collections.abc import Iterator
@@ -89,7 +90,10 @@ def describe_kept_keys() -> Message | None:
     keys = locations.state_directory() / KEYS_DIRECTORY
     if not keys.exists():
         return None
-    return message("kept {keys}, which is needed to verify your certificates; remove it with `rm -r {keys}`", keys=keys)
+    return message(
+        "kept {keys}, which is needed to verify your certificates; remove it with `rm -r {keys}`",
+        keys=shlex.quote(str(keys)),
+    )
 
 
 def _remove_entry(path: Path) -> Iterator[Message]:
