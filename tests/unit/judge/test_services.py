@@ -1,4 +1,4 @@
-"""When a service counts as deployed, stable, degraded or lost."""
+"""The conditions under which a service counts as deployed, stable, degraded or lost."""
 
 from dataclasses import replace
 

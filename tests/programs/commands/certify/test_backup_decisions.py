@@ -1,4 +1,4 @@
-"""What backup.sh and restore.sh refuse, and the order in which they act, with stand-ins for ssh and restic.
+"""The refusals of backup.sh and restore.sh, and the order of their actions, with stand-ins for ssh and restic.
 
 How Docker responds is tested on a lab, in tests/lab/procedures/test_recommended_procedure.py.
 """

@@ -13,7 +13,7 @@ from .protocol import Target
 
 @dataclass(frozen=True)
 class DataFiles:
-    """What to watch for copies. The patterns are regular expressions for whole file names."""
+    """The files to watch for copies. The patterns are regular expressions for whole file names."""
 
     paths: list[str]  # directories, or single files
     unsafe: str  # files that cannot be copied while they are written
