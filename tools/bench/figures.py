@@ -45,7 +45,7 @@ FIGURES = (
     Figure("entry", "importing the plugin's entry point (every pytest session)", unit="ms"),
     Figure("setup", "second `make setup`"),
     Figure("certify", "`swarmdrill certify` of the cold backup, one disaster"),
-    Figure("certify, own", "harness overhead in that drill"),
+    Figure("certify, own", "harness overhead in a drill of the cold backup, one disaster"),
     Figure("certify, three", "three disasters in parallel"),
     Figure("cold backup", "a passing `certify` of a cold backup", against="cold backup, script", times=1.25),
     Figure("cold backup, script", "the same procedure as a script"),

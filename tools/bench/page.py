@@ -1,6 +1,7 @@
-"""Store benchmark runs in `docs/measured`, and write those of one product version into `docs/performance.md`."""
+"""Store benchmark runs in `docs/measured`, and write the latest run of each benchmark into `docs/performance.md`."""
 
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated, Literal, NamedTuple
@@ -9,7 +10,7 @@ from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from bench import figures
-from bench.sides import ROOT, Checkout, have_same_product
+from bench.sides import ROOT, Checkout
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, Text
@@ -19,8 +20,6 @@ from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.reports.results.records import HostRecord
 
 PAGE = ROOT / "docs" / "performance.md"
-# Lists the commits that the page shows. A benchmark can be repaired without measuring an unchanged product again.
-SHOWN_COMMITS_FILE = ROOT / "docs" / "measured" / "bench-commit.txt"
 BEGIN, END = "<!-- bench: what follows is written by `make bench ARGS=--docs` -->", "<!-- bench: end -->"
 Seconds = Annotated[float, Field(ge=0)]
 
@@ -86,8 +85,10 @@ METHODS = {
     "rehearsal": "One manager and one worker.",
     "risks": "The backup has ten services.",
     "load": "The server is on loopback and answers after 100 ms. The timing error depends on the host.",
-    "classroom": "Three trainees start a challenge at once, not all twenty.",
+    "classroom": "Three trainees start a challenge at once, not all twenty. Other work shared the host.",
 }
+# Figures that a benchmark measures again as the base of its ratios, and the figure that the page shows instead.
+REMEASURED = {"certify": "cold backup", "pass": "cold backup"}
 
 
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
@@ -128,54 +129,70 @@ STORED = TypeAdapter(BenchRun)
 
 
 def write(bench: BenchRun, table: Table = FLOW) -> None:
-    """Store the run, and make the page show its commit. Raises UsageProblem if a checkout had uncommitted changes."""
+    """Store the run, and update its table on the page. Raises UsageProblem if a checkout had uncommitted changes."""
     if any(side.endswith("-dirty") for side in bench.sides):
         raise UsageProblem(message("what is measured for the documentation has to be committed first"))
     table.file.parent.mkdir(exist_ok=True)
     table.file.write_bytes(STORED.dump_json(bench, indent=2) + b"\n")
-    commit = bench.sides[-1]
-    earlier = [each for each in _shown_commits() if each != commit and have_same_product(each, commit)]
-    SHOWN_COMMITS_FILE.write_text("".join(f"{each}\n" for each in (*earlier, commit)), encoding="utf-8")
     PAGE.write_text(update_page(PAGE.read_text(encoding="utf-8")), encoding="utf-8")
 
 
 def update_page(page: str) -> str:
-    """Return the page with the stored figures of the commits that it shows."""
+    """Return the page with the stored figures."""
     runs = {table: run for table in (FLOW, *PARTS) if (run := read_stored_run(table.file))}
-    return replace_between(page, BEGIN, END, render(runs, *_shown_commits()))
+    return replace_between(page, BEGIN, END, render(runs))
 
 
-def _shown_commits() -> list[str]:
-    return SHOWN_COMMITS_FILE.read_text(encoding="utf-8").split()
-
-
-def render(runs: Mapping[Table, BenchRun], *commits: str) -> str:
-    """Return each figure of `commits` once, as Markdown, and list the benchmarks that have measured none of them."""
-    names = " and ".join(commits)
-    origin = f"commits {names}, whose product code is identical" if len(commits) > 1 else f"commit {names}"
-    sections = [f"All figures are from {origin}. They are medians, with ranges."]
+def render(runs: Mapping[Table, BenchRun]) -> str:
+    """Return each figure once, as Markdown, and list the benchmarks without a stored run. `runs` must not be empty."""
+    ((usual_host, _),) = Counter(_describe_host(run.host) for run in runs.values()).most_common(1)
+    measured = {name for run in runs.values() for name in run.seconds[run.sides[-1]]}
+    shown = {name for name, original in REMEASURED.items() if original in measured}
+    sections = [f"The host has {usual_host}."]
     unmeasured = []
-    shown: set[str] = set()
     for table, description in {FLOW: FLOW_SUBJECT, **PARTS}.items():
         subject = description.removeprefix("only ")
         run = runs.get(table)
-        if run is None or run.sides[-1] not in commits:
+        if run is None:
             unmeasured.append(f"| `{table.command}` | {subject} |")
-        elif values := {name: each for name, each in run.seconds[run.sides[-1]].items() if name not in shown}:
-            shown |= values.keys()
-            title = f"## {subject[0].upper()}{subject[1:]}"
-            sections += [title, _describe_method(table, run), figures.table({"result": values}, ["result"])]
+            continue
+        values = run.seconds[run.sides[-1]]
+        if rows := [*_render_rows(values, shown)]:
+            sections += [
+                f"## {subject[0].upper()}{subject[1:]}".partition("; needs")[0],
+                _describe_method(table, run, usual_host),
+                "\n".join(["| Measurement | Result | Target (at most) |", "|---|---|---|", *rows]),
+            ]
+        shown |= values.keys()
     if unmeasured:
-        sections += ["## Not measured at this commit", "\n".join(["| Command | Measures |", "|---|---|", *unmeasured])]
+        sections += ["## Other benchmarks", "\n".join(["| Command | Measures |", "|---|---|", *unmeasured])]
     return "\n\n".join(sections)
 
 
-def _describe_method(table: Table, run: BenchRun) -> str:
-    host = run.host
-    return (
-        f"`{table.command} N={run.rounds}` on {host.cores} cores, {host.memory_gib:.0f} GiB, {host.system} and Docker "
-        f"Engine {host.engine} ([values](measured/{table.file.name})). {METHODS.get(table.name, '')}"
-    ).rstrip()
+def _render_rows(values: Mapping[str, Sequence[float]], shown_elsewhere: Collection[str]) -> Iterator[str]:
+    """Yield a table's rows. Of a figure that another table shows, only the comparison with its target remains."""
+    names = [figure.name for figure in figures.FIGURES if values.get(figure.name)]
+    for name, row in zip(names, figures.rows({"result": values}, ["result"]), strict=True):
+        title, result, target = row.cells
+        if row.over:
+            target = f"**Missed:** {target}"
+        if name not in shown_elsewhere:
+            yield f"| {title} | {result} | {target} |"
+        elif target:
+            yield f"| {title} | see above | {target} |"
+
+
+def _describe_host(host: HostRecord) -> str:
+    return f"{host.cores} cores, {host.memory_gib:.0f} GiB of memory, {host.system} and Docker Engine {host.engine}"
+
+
+def _describe_method(table: Table, run: BenchRun, usual_host: str) -> str:
+    sentences = [f"`{table.command} N={run.rounds}` ([values at {run.sides[-1]}](measured/{table.file.name}))."]
+    if (host := _describe_host(run.host)) != usual_host:
+        sentences.append(f"This benchmark ran on a host with {host}.")
+    if requirement := PARTS.get(table, "").partition("; needs ")[2]:
+        sentences.append(f"It needs {requirement}.")
+    return " ".join([*sentences, METHODS.get(table.name, "")]).rstrip()
 
 
 def read_stored_run(path: Path) -> BenchRun | None:

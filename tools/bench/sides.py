@@ -62,14 +62,6 @@ def current_checkout() -> Checkout:
     return Checkout("HEAD", ROOT, f"{commit}-dirty" if changes else commit, "today")
 
 
-def have_same_product(one: str, other: str) -> bool:
-    """Whether two commits differ only in the benchmarks, tests and documentation. False if either is unknown."""
-    try:
-        return not _git("diff", "--name-only", one, other, "--", ":!tools/bench", ":!tests", ":!docs")
-    except subprocess.CalledProcessError:
-        return False
-
-
 def check_out_base(base: str) -> Checkout:
     """Check out the commit `base` below the state directory, unless it is there already, and set it up.
 

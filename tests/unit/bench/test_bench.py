@@ -7,6 +7,8 @@ the same with a plain script).
 
 from collections.abc import Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -124,24 +126,47 @@ class TestPage:
         """A difference means that the page or a stored value was edited by hand."""
         assert page.is_up_to_date()
 
-    def test_only_the_figures_of_one_commit_are_shown(self) -> None:
-        """The page is rendered for one commit. A benchmark without a run of that commit is listed as not measured."""
-        runs = {
-            page.FLOW: self.stored_run("decbe5f", "abcdef0"),
-            page.Table("demo", "--demo"): self.stored_run("1234567"),
-        }
-        shown, unmeasured = page.render(runs, "abcdef0").split("## Not measured at this commit")
-        assert "`make bench N=2` on 2 cores" in shown  # N is the number of rounds
-        assert "decbe5f" not in shown
-        assert "`make bench ARGS=--demo`" in unmeasured
-        # For the other commit, it is the main benchmark (`page.FLOW`) that was not measured.
-        assert "| `make bench` |" in page.render(runs, "1234567")
+    def run_with(self, commit: str, values: dict[str, float]) -> page.BenchRun:
+        """Return a stored run with one value for each of these figures."""
+        return replace(self.stored_run(commit), seconds={commit: {name: (each,) for name, each in values.items()}})
+
+    def test_storing_one_benchmark_keeps_the_others(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        (tmp_path / "docs").mkdir()
+        monkeypatch.setattr(page, "ROOT", tmp_path)
+        monkeypatch.setattr(page, "PAGE", tmp_path / "performance.md")
+        page.PAGE.write_text(f"{page.BEGIN}\n{page.END}\n")
+        page.write(self.run_with("1234567", {"replay": 0.7}), page.Table("demo", "--demo"))
+        page.write(self.stored_run("decbe5f", "abcdef0"))
+        shown, unmeasured = page.PAGE.read_text().split("## Other benchmarks")
+        for part in ("700.0 ms", "values at 1234567", "9.5 s", "values at abcdef0"):
+            assert part in shown
+        assert "decbe5f" not in shown  # the base of a comparison
+        assert shown.count("2 cores") == 1
+        assert "`make bench ARGS=--load`" in unmeasured
+
+    def test_other_hardware_is_named_with_its_benchmark(self) -> None:
+        demo = self.run_with("abcdef0", {"replay": 0.7})
+        demo = replace(demo, host=replace(demo.host, cores=8))
+        text = page.render({page.FLOW: self.stored_run("abcdef0"), page.Table("demo", "--demo"): demo})
+        assert text.index("2 cores") < text.index("## `demo`") < text.index("8 cores")
+
+    @pytest.mark.parametrize(("seconds", "missed"), [(104.0, False), (106.0, True)])
+    def test_missed_target_is_marked(self, seconds: float, missed: bool) -> None:
+        text = page.render({page.FLOW: self.run_with("abcdef0", {"flow": seconds, "shell": 100.0})})
+        assert ("**Missed:**" in text) is missed
+
+    def test_remeasured_figure_keeps_only_its_ratio(self) -> None:
+        runs = {page.Table("verdicts", "--verdicts"): self.run_with("abcdef0", {"pass": 90, "pass, released": 100})}
+        assert "90.0 s" in page.render(runs)
+        runs[page.Table("overhead", "--overhead")] = self.run_with("abcdef0", {"cold backup": 91})
+        assert "90.0 s" not in page.render(runs)
+        assert "(measured: 0.90)" in page.render(runs)
 
     def test_figure_of_two_benchmarks_is_shown_once(self) -> None:
         same_run = self.stored_run("abcdef0")
         runs = {page.FLOW: same_run, page.Table("demo", "--demo"): same_run}
         boot_median_and_range = "9.5 s (9.0 to 10.0"  # of the two "up" times in `stored_run`
-        assert page.render(runs, "abcdef0").count(boot_median_and_range) == 1
+        assert page.render(runs).count(boot_median_and_range) == 1
 
     def test_outdated_table_is_detected(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(page, "read_stored_run", lambda _: self.stored_run("decbe5f", "1234567"))
