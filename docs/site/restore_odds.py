@@ -12,7 +12,7 @@ from functools import cache
 from statistics import mean, median
 from typing import TypeVar
 
-from campaign import profile, tables
+from campaign import tables
 from swarmdrill._internal.backup.raft import election_measures as measures
 from swarmdrill._internal.backup.raft.elections import ElectionKind, ElectionTimeline
 from swarmdrill._internal.backup.raft.plot import newest_win_chance
@@ -120,9 +120,9 @@ def table(trials: Sequence[PartialRestore]) -> str:
         cases = _grouped(found, lambda each: each.case)
         if len(cases) > 1:
             rows += [_row(case, own) for case, own in sorted(cases.items())]
-        companies = {company: [each for each in found if each.company == company] for company in (ALONE, BESIDE)}
-        for groups in (companies, _grouped(found, lambda each: f"on {each.engine}")):
-            rows += [_row(f"{name}, {condition}", own) for condition, own in sorted(groups.items())]
+        for groups in (_grouped(found, lambda each: each.company), _grouped(found, lambda each: f"on {each.engine}")):
+            if len(groups) > 1:  # a single group would repeat the bold row
+                rows += [_row(f"{name}, {condition}", own) for condition, own in sorted(groups.items())]
     return "\n".join(rows)
 
 
@@ -162,8 +162,6 @@ def _share_of_starts(shape: tuple[int, int], starts: tuple[float, ...]) -> float
 
 
 def _row(name: str, trials: Sequence[PartialRestore]) -> str:
-    if not trials:
-        return f"| {name} | no trial | | | | | | |"
     low, high = wilson_interval(_count_wins(trials), len(trials))
     share = _simulated_share(trials[0].shape)
     timed = [each for each in trials if each.ahead is not None]
@@ -199,8 +197,8 @@ def elections_table(trials: Sequence[PartialRestore]) -> str:
     for managers, found in sorted(_grouped(trials, lambda each: each.shape[0]).items()):
         for company in (ALONE, BESIDE):
             timelines = [each.timeline for each in found if each.timeline and each.company == company]
-            cells = _election_cells(timelines) if timelines else ["no trial", *[""] * 6]
-            rows.append(f"| {managers}, {company} | {' | '.join(cells)} |")
+            if timelines:
+                rows.append(f"| {managers}, {company} | {' | '.join(_election_cells(timelines))} |")
     return "\n".join(rows)
 
 
@@ -245,8 +243,7 @@ def page(text: str, entries: Sequence[LedgerEntry]) -> str:
     trials = collect_trials(tables.by_standing(entries)[tables.TODAY])
     current = tables.titled(tables.TODAY, len(trials), table(trials))
     rings = f"The picture's rings show the {trials_to_plot(entries)[0].lower()}."
-    lacking = tables.shortfall(entries, (SCENARIO,), profile.columns())
-    return replace_between(text, BEGIN, END, "\n\n".join((rings, current, lacking)))
+    return replace_between(text, BEGIN, END, "\n\n".join((rings, current)))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 # A cold backup and restore of all managers, run by one playbook from outside the swarm.
 # Read docs/procedures.md before using this in production.
-# With one manager, it fails the faults destination-full, destination-down, interrupted and backup-damaged.
+# It fails the faults: destination-full, destination-down, interrupted, backup-damaged
+# About the faults: Tested with one manager.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: an Ansible playbook

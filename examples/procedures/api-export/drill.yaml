@@ -1,7 +1,8 @@
 # Export every object through the API and recreate missing ones, without stopping Docker.
 # Loses IDs, subnets, nodes and join tokens. Keep the contents of secrets elsewhere.
 # Read docs/procedures.md before using this in production.
-# With one manager, it fails the faults destination-full and killed. The run ended before it had decided interrupted and backup-damaged.
+# It fails the faults: destination-full, killed
+# About the faults: Tested with one manager. Not tested: interrupted, backup-damaged.
 # It is warned of: nothing
 version: 1
 name: exported through the API, and created again

@@ -1,6 +1,7 @@
 # The cold backup of all managers with plain cp. Management and the tasks on managers pause meanwhile.
 # Read docs/procedures.md before using this in production.
-# With one manager, it fails the faults destination-full, destination-down, interrupted, killed and backup-damaged.
+# It fails the faults: destination-full, destination-down, interrupted, killed, backup-damaged
+# About the faults: Tested with one manager.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: the document's procedure

@@ -1,6 +1,7 @@
 # Redeploy from the Compose files into a new swarm. Loses IDs and everything created by hand.
 # Read docs/procedures.md before using this in production.
-# With one manager, it fails the faults destination-full, interrupted and killed.
+# It fails the faults: destination-full, interrupted, killed
+# About the faults: Tested with one manager.
 # It is warned of: nothing
 version: 1
 name: deployed again from its files

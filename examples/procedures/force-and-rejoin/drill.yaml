@@ -1,7 +1,8 @@
 # Back up one manager while the others keep the quorum. Its tasks stop meanwhile.
 # The restore forces a new cluster from one copy, which fails with autolock. The other managers get new IDs and lose their labels.
 # Read docs/procedures.md before using this in production.
-# It fails the faults destination-full, destination-down and interrupted. The run ended before backup-damaged.
+# It fails the faults: destination-full, destination-down, interrupted
+# About the faults: Not tested: backup-damaged.
 # It is warned of: nothing
 version: 1
 name: one backup, a new cluster forced from it

@@ -1,7 +1,7 @@
 # Fetch each manager's state in turn from outside the swarm. Its tasks stop, and stopping the leader costs an election.
 # The restore forces a new cluster from one copy, which fails with autolock. The other managers get new IDs and lose their labels.
 # Read docs/procedures.md before using this in production.
-# It fails the faults destination-full, destination-down, interrupted, killed and backup-damaged.
+# It fails the faults: destination-full, destination-down, interrupted, killed, backup-damaged
 # It is warned of: nothing
 version: 1
 name: ssh from outside, one manager after another

@@ -1,6 +1,7 @@
 # A cold backup, encrypted as it is written. It cannot be restored without the passphrase.
 # Read docs/procedures.md before using this in production.
-# With one manager, it fails the faults destination-full, interrupted, killed and backup-damaged.
+# It fails the faults: destination-full, interrupted, killed, backup-damaged
+# About the faults: Tested with one manager.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: a stream through gpg

@@ -1,6 +1,7 @@
 # A cold backup, restored on new machines that take over the old IP addresses.
 # Read docs/procedures.md before using this in production.
-# With one manager, it fails the faults destination-full, destination-down, interrupted and killed. backup-damaged does not apply.
+# It fails the faults: destination-full, destination-down, interrupted, killed
+# About the faults: Tested with one manager. backup-damaged does not apply.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: new machines with the old addresses

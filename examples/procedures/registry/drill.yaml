@@ -1,6 +1,6 @@
 # Copies a registry's storage to an SSH server. It does not back up the swarm.
 # Read docs/procedures.md before using this in production.
-# It fails the fault backup-damaged.
+# It fails the faults: backup-damaged
 # It is warned of: nothing
 version: 1
 name: a registry, copied over ssh

@@ -1,6 +1,6 @@
 # A cold backup into an encrypted, deduplicated repository outside the swarm. Restoring needs its password.
 # Read docs/procedures.md before using this in production.
-# It fails the faults node-down, interrupted, killed and backup-damaged.
+# It fails the faults: node-down, interrupted, killed, backup-damaged
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: a restic repository

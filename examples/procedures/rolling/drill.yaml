@@ -1,7 +1,8 @@
 # Back up one manager at a time. Its tasks stop, and stopping the leader costs an election.
 # The restore forces a new cluster from one copy, which fails with autolock. The other managers get new IDs and lose their labels.
 # Read docs/procedures.md before using this in production.
-# It fails the fault destination-full. With backup-damaged, Docker crashes on the truncated copy.
+# It fails the faults: destination-full
+# About the faults: With backup-damaged, Docker crashes on the truncated copy.
 # It is warned of: nothing
 version: 1
 name: a rolling backup, the newest copy forced

@@ -1,6 +1,7 @@
 # A cold backup with service, sudo and a confirmation prompt before the restore.
 # Read docs/procedures.md before using this in production.
-# With one manager, it fails the faults destination-full, destination-down, interrupted and backup-damaged.
+# It fails the faults: destination-full, destination-down, interrupted, backup-damaged
+# About the faults: Tested with one manager.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: service and sudo, with a prompt

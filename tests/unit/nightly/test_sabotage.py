@@ -226,5 +226,15 @@ def test_rates_use_each_cases_last_drill_and_all_records_are_kept(
     assert "hot-copy" not in page  # the problem of x's first drill is superseded
 
 
+def test_costs_share_a_table_only_if_their_labs_have_the_same_size() -> None:
+    records = [make_record(name, good=True) for name in ("gpg", "tar", "volumes")]
+    costs, faults = record.update_page(f"{record.BEGIN}\n{record.END}", records).split("## Faults")
+    three_managers, one_manager = costs.split("### With 1 manager and 1 worker")
+    for part in ("### With 3 managers", "[gpg]", "[tar]"):
+        assert part in three_managers
+    assert "[volumes]" in one_manager
+    assert "volumes/drill.yaml) | interrupted, backup-damaged |" in faults
+
+
 def test_page_matches_the_stored_records() -> None:
     assert record.is_up_to_date(), "run: python -m nightly.sabotage --docs"

@@ -194,8 +194,11 @@ def test_page_shows_every_stored_outcome(stored_records: Any) -> None:
     # The second table has a row for each bug. Here, moby#35941 occurred in one of the three drills with an outcome
     # (the UNKNOWN has none).
     assert "| sometimes: 1 of 3 drills across 2 version pairs | 26.1.5 to 28.5.2, leader last |" in text
-    for phrase in ("not joined", "the lab broke", "without a restore failed: refused", "| not tried |"):
-        assert phrase in text
+    assert "| not tried |" in text
+    # The errors of single drills are counted above, and their text stays in the raw data.
+    for error in ("not joined", "the lab broke"):
+        assert error in str(stored_records)
+        assert error not in text
 
 
 def test_picture_has_a_symbol_for_every_stored_outcome(stored_records: Any) -> None:

@@ -122,10 +122,10 @@ def test_outdated_odds_are_not_pooled_with_current_ones() -> None:
     newest_won, old_won = partial_restore(odds.NEWEST), partial_restore(OLD_STATE)
     entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), ONLY_FIRST_TRIAL_CURRENT)]
     page = odds.page(f"{odds.BEGIN}\n{odds.END}", entries)
-    # Only the first trial is current, and it ran beside other labs. "Fewer trials" warns that more are required.
-    # A row reads: "restored managers | how often the newest state won". "Alone" means that no other lab ran.
-    for part in ("| **2 of 3** | 1 of 1 |", "| 2 of 3, alone | no trial |", "Fewer trials"):
-        assert part in page
+    # Only the first trial is current. A row reads: "restored managers | how often the newest state won".
+    assert "| **2 of 3** | 1 of 1 |" in page
+    assert page.count("2 of 3") == 1  # no row is empty or repeats that one
+    assert "Fewer trials" not in page
     assert OUTDATED_HEADING not in page
     _title, plotted = odds.trials_to_plot(entries)
     (plotted_trial,) = plotted

@@ -1,6 +1,6 @@
 """Store every sabotage result in `docs/measured/judge.json`, and show the latest ones in the manual.
 
-`docs/procedures.md` gets the costs of the examples, and `docs/verdict-accuracy.md` the accuracy of the judge.
+`docs/procedures.md` gets the examples' costs and faults, and `docs/verdict-accuracy.md` the accuracy of the judge.
 Records are only appended, so a wrong verdict stays in the file even after it is fixed.
 """
 
@@ -12,19 +12,21 @@ from typing import Annotated, Any
 from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from nightly.sabotage.cases import PROCEDURES_DIR, ROOT, cases
+from nightly.sabotage.cases import PROCEDURES_DIR, ROOT, cases, read_comment_field
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.serialization import IGNORE_UNKNOWN_FIELDS, Text
 from swarmdrill._internal.base.text import replace_between
 from swarmdrill._internal.host import facts
 from swarmdrill._internal.judge.attribution import DOCKER_FAILED
+from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
 RECORDS_FILE = ROOT / "docs" / "measured" / "judge.json"
 PAGE = ROOT / "docs" / "procedures.md"
 ACCURACY_PAGE = ROOT / "docs" / "verdict-accuracy.md"
 BEGIN = "<!-- judge: what follows is written by `python -m nightly.sabotage --docs` -->"
 END = "<!-- judge: end -->"
+DEFAULT_MANAGERS = 3
 MEGABYTE = 1_000_000
 NOT_MEASURED = "not measured"
 
@@ -154,18 +156,53 @@ def _lines(records: Sequence[JudgedCase]) -> Iterable[str]:
     last = last_of_each(records)
     variants = {each.name for each in cases() if each.change}
     examples = [each for each in last if each.good and each.case not in variants]
-    yield "| Procedure | Recovered from | Management outage | Degraded | Size | Restore |"
-    yield "|---|---|---|---|---|---|"
-    for file in sorted(PROCEDURES_DIR.glob("*/drill.yaml")):
-        drills = [each for each in examples if (each.of or each.case) == file.parent.name]
-        yield f"| {' | '.join(_cells(file, [each for each in drills if not each.problem]))} |"
+    files = sorted(PROCEDURES_DIR.glob("*/drill.yaml"))
+    rows_by_lab: dict[str, list[str]] = {}
+    for file in files:
+        drills = [each for each in examples if (each.of or each.case) == file.parent.name and not each.problem]
+        if drills:
+            rows_by_lab.setdefault(_describe_lab(file, drills), []).append(f"| {' | '.join(_cells(file, drills))} |")
+    for lab, rows in rows_by_lab.items():
+        yield f"### {lab}\n"
+        yield "| Procedure | Recovered from | Management outage | Degraded | Size | Restore |"
+        yield "|---|---|---|---|---|---|"
+        yield from (*rows, "")
+    yield from _fault_lines(files)
+
+
+def _describe_lab(file: Path, drills: Sequence[JudgedCase]) -> str:
+    """Return the heading of the procedures whose costs are comparable with this one's."""
+    lab = read_drill(file).drill.lab
+    counts = {"manager": lab.managers or DEFAULT_MANAGERS, "worker": lab.workers}
+    nodes = " and ".join(f"{count} {role}{'s' if count > 1 else ''}" for role, count in counts.items() if count)
+    return f"With {nodes}" if all(each.provider == "docker" for each in drills) else f"With {nodes}, on VMs"
+
+
+def _fault_lines(files: Iterable[Path]) -> Iterable[str]:
+    """Yield the section on the faults that each example fails, from the comments in its file."""
+    yield "## Faults that the examples fail\n"
+    yield "Each result is from one run of [`certify --fault`](faults.md) on Docker 26.1.5.\n"
+    yield "| Procedure | Fails | Notes |"
+    yield "|---|---|---|"
+    for file in files:
+        yield f"| {_link(file)} | {_comment(file, 'It fails the faults')} | {_comment(file, 'About the faults')} |"
+
+
+def _comment(file: Path, label: str) -> str:
+    try:
+        return read_comment_field(file, label)
+    except KeyError:
+        return ""
+
+
+def _link(file: Path) -> str:
+    return f"[{file.parent.name}](../{file.relative_to(ROOT)})"
 
 
 def _cells(file: Path, drills: Sequence[JudgedCase]) -> Iterable[str]:
     """Yield the cells of a procedure's row, from its successful drills."""
-    yield f"[{file.parent.name}](../{file.relative_to(ROOT)})"
-    where = (each.disaster if each.provider == "docker" else f"{each.disaster} ({each.provider})" for each in drills)
-    yield ", ".join(where) or "none so far"
+    yield _link(file)
+    yield ", ".join(each.disaster for each in drills)
     costs = [each.costs for each in drills]
     for outage in ("management", "services"):
         yield _spread([(each.get(outage) or {}).get("longest") for each in costs], "{:.0f}", "s")

@@ -1,4 +1,4 @@
-"""Generate docs/upgrade-matrix.md: a grid, and tables of version pairs, reported bugs and findings."""
+"""Generate docs/upgrade-matrix.md: a grid, and tables of version pairs and reported bugs."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from statistics import median
@@ -35,7 +35,7 @@ def is_up_to_date() -> bool:
 
 def update_page(page: str, records: Sequence[DrilledPair]) -> str:
     """Return the page with its tables updated."""
-    parts = (_pair_table(_pairs(records)), _bug_table(records), _findings_list(records))
+    parts = (_pair_table(_pairs(records)), _bug_table(records))
     return replace_between(page, BEGIN, END, "\n\n".join("\n".join(part) for part in parts))
 
 
@@ -81,20 +81,6 @@ def _bug_table(records: Sequence[DrilledPair]) -> Iterator[str]:
         verdict = f"{word}: {len(seen)} of {len(tried)} drills across {pairs} version pairs" if tried else "not tried"
         where = "; ".join(dict.fromkeys(map(_name, seen)))
         yield _row(f"[{trouble.id}]({trouble.link})", trouble.text, verdict, where)
-
-
-def _findings_list(records: Sequence[DrilledPair]) -> Iterator[str]:
-    """Yield the findings behind the two tables: those of the matrix, and those that reproduce a reported bug."""
-    yield "## Findings\n"
-    in_tables = [each for each in records if each.variant in ORDERS or any(each.seen.values())]
-    with_findings = [each for each in in_tables if each.reasons or each.refused or each.back]
-    for each in with_findings:
-        yield f"- {_name(each)}: {DECISION_LABELS[each.verdict]}"
-        back = [f"rollback without a restore failed: {each.back}"] if each.back else []
-        for words in dict.fromkeys((*each.reasons, *(f"refused: {call}" for call in each.refused), *back)):
-            yield f"    - `` {' '.join(words.split())} ``"
-    if not with_findings:
-        yield "None."
 
 
 def _name(drilled: DrilledPair) -> str:
