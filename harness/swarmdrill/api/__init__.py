@@ -30,6 +30,7 @@ from swarmdrill._internal.base.trace import phase, trial
 from swarmdrill._internal.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.lab.faults.interface import Fault
+from swarmdrill._internal.lab.faults.loading import FaultLoader
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 from swarmdrill._internal.lab.machines.capabilities import (
     ENGINE_CHANGE,
@@ -184,6 +185,7 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "diff_states",
     # Faults and providers
     "Fault",
+    "FaultLoader",
     "Provider",
     "Hypervisor",
     "Label",

@@ -184,3 +184,8 @@ class Machine:
     def keep_log(self, text: str) -> None:
         """Store `text` on the machine as the log of its previous engine."""
         self.shell.quietly(f"cat > {PREVIOUS_ENGINE_LOG}", text)
+
+
+def engine_of(target: Engine | Machine) -> Engine:
+    """Return a machine's engine, or the engine itself."""
+    return target.engine if isinstance(target, Machine) else target

@@ -15,7 +15,7 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.lab.swarm.api.lists import CONFIGS, NETWORKS, SECRETS, SERVICES
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.engine import CALL_SECONDS, Engine
-from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.machine import Machine, engine_of
 from swarmdrill._internal.lab.swarm.replies import DaemonError, EngineRefused, is_leaderless_error, short_error
 
 T = TypeVar("T")
@@ -23,13 +23,13 @@ REPLICATION_SECONDS = 30
 _ENDPOINT_BY_KIND = {"service": SERVICES, "secret": SECRETS, "config": CONFIGS, "network": NETWORKS}
 
 
-def create_config(engine: Engine, name: str, content: str) -> None:
+def create_config(engine: Engine | Machine, name: str, content: str) -> None:
     # python-on-whales takes the content as a file only.
     with tempfile.NamedTemporaryFile("w", prefix="swarmdrill-", encoding="utf-8") as file:
         file.write(content)
         file.flush()
         why = message("create config {name}", name=name)
-        engine.ask(lambda client: str(client.config.create(name, Path(file.name))), why=why)
+        engine_of(engine).ask(lambda client: str(client.config.create(name, Path(file.name))), why=why)
 
 
 def create_config_with_retry(cluster: Cluster, machine: Machine, name: str, content: str) -> None:
@@ -77,8 +77,8 @@ def remove_config_with_retry(cluster: Cluster, machine: Machine, name: str) -> N
     _retry_write(cluster, machine, what, lambda: remove_config(machine.engine, name), ["not found", "no such config"])
 
 
-def configs(engine: Engine) -> tuple[str, ...]:
-    return list_object_names(engine, "config")
+def configs(engine: Engine | Machine) -> tuple[str, ...]:
+    return list_object_names(engine_of(engine), "config")
 
 
 def list_object_names(engine: Engine, kind: str) -> tuple[str, ...]:
@@ -86,15 +86,15 @@ def list_object_names(engine: Engine, kind: str) -> tuple[str, ...]:
     return tuple(row["Name"] for row in rows)
 
 
-def create_secret(engine: Engine, name: str, content: str) -> None:
+def create_secret(engine: Engine | Machine, name: str, content: str) -> None:
     """Create a secret. The machine's client is used, because python-on-whales 0.81.0 prints a stray line here."""
     line = shlex.join(["secret", "create", name, "-"])
-    engine.typed(line, stdin=content, why=message("create secret {name}", name=name)).or_raise()
+    engine_of(engine).typed(line, stdin=content, why=message("create secret {name}", name=name)).or_raise()
 
 
-def create_network(engine: Engine, name: str, subnet: str | None = None, *, attachable: bool = False) -> None:
+def create_network(engine: Engine | Machine, name: str, subnet: str | None = None, *, attachable: bool = False) -> None:
     """Create an overlay network. Without `subnet`, Swarm picks one. `attachable` admits standalone containers."""
-    engine.ask(
+    engine_of(engine).ask(
         lambda client: str(client.network.create(name, driver="overlay", subnet=subnet, attachable=attachable)),
         why=message("create overlay network {name}", name=name),
     )

@@ -16,7 +16,8 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet, done_if
 from swarmdrill._internal.lab.swarm import listing
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, TASKS
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
+from swarmdrill._internal.lab.swarm.engine import Engine
+from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine, engine_of
 from swarmdrill._internal.lab.swarm.replies import DaemonError, Reply
 from swarmdrill._internal.lab.workload import options
 from swarmdrill._internal.lab.workload.options import FileMount, MountReplacement
@@ -27,7 +28,7 @@ Placement = Mapping[str, int]
 
 
 def create(
-    machine: Machine,
+    machine: Engine | Machine,
     name: str,
     *,
     replicas: int | None = None,
@@ -72,7 +73,7 @@ def create(
         *options.repeat_option("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
     line = shlex.join(["service", "create", "--detach", "--no-resolve-image", "--name", name, *arguments, image])
-    machine.engine.typed(line, why=message("create service {name}", name=name)).or_raise()
+    engine_of(machine).typed(line, why=message("create service {name}", name=name)).or_raise()
 
 
 def read_oom_score(machine: Machine, name: str) -> int:
@@ -83,13 +84,13 @@ def read_oom_score(machine: Machine, name: str) -> int:
     return int(template["ContainerSpec"].get("OomScoreAdj", 0))
 
 
-def remove(machine: Machine, name: str) -> None:
+def remove(machine: Engine | Machine, name: str) -> None:
     """Run `docker service rm`. Raises EngineRefused."""
-    machine.engine.typed(f"service rm {name}", why=message("remove service {name}", name=name)).or_raise()
+    engine_of(machine).typed(f"service rm {name}", why=message("remove service {name}", name=name)).or_raise()
 
 
 def update(
-    machine: Machine, name: str, *, replicas: int | None = None, environment: Mapping[str, str] | None = None
+    machine: Engine | Machine, name: str, *, replicas: int | None = None, environment: Mapping[str, str] | None = None
 ) -> Reply:
     """Set a service's replica count and add environment variables. Return the engine's reply."""
     return _update(machine, name, *options.mode_options(replicas), *options.key_value_options("env-add", environment))
@@ -108,8 +109,9 @@ def rebalance(machine: Machine, name: str) -> Reply:
     return _update(machine, name, "--force", "--update-parallelism", "0")
 
 
-def _update(machine: Machine, name: str, *arguments: str) -> Reply:
-    return machine.engine.typed(shlex.join(["service", "update", "--detach", "--no-resolve-image", *arguments, name]))
+def _update(machine: Engine | Machine, name: str, *arguments: str) -> Reply:
+    line = shlex.join(["service", "update", "--detach", "--no-resolve-image", *arguments, name])
+    return engine_of(machine).typed(line)
 
 
 def roll_back(machine: Machine, name: str) -> Reply:

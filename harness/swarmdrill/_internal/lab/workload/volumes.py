@@ -4,17 +4,17 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, done_if
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.engine import Engine
-from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.machine import Machine, engine_of
 from swarmdrill._internal.lab.workload.services import PLACEMENT_SECONDS
 from swarmdrill._internal.lab.workload.tasks import exec_in_service
 
 
-def create_volume(engine: Engine, name: str) -> None:
-    engine.ask(lambda client: str(client.volume.create(name)), why=message("create a volume"))
+def create_volume(engine: Engine | Machine, name: str) -> None:
+    engine_of(engine).ask(lambda client: str(client.volume.create(name)), why=message("create a volume"))
 
 
-def remove_volume(engine: Engine, name: str) -> None:
-    engine.ask(lambda client: client.volume.remove(name), why=message("remove the volume"))
+def remove_volume(engine: Engine | Machine, name: str) -> None:
+    engine_of(engine).ask(lambda client: client.volume.remove(name), why=message("remove the volume"))
 
 
 def remove_volume_when_unused(cluster: Cluster, machine: Machine, name: str) -> None:
@@ -37,5 +37,5 @@ def list_files(cluster: Cluster, service: str) -> list[str]:
     return exec_in_service(cluster, service, "ls /data").split()
 
 
-def volumes(engine: Engine) -> tuple[str, ...]:
-    return tuple(engine.docker("volume", "ls", "--quiet", why=message("list volumes")).or_raise().split())
+def volumes(engine: Engine | Machine) -> tuple[str, ...]:
+    return tuple(engine_of(engine).docker("volume", "ls", "--quiet", why=message("list volumes")).or_raise().split())
