@@ -38,6 +38,7 @@ plugins:
             heading_level: 3
             members_order: source
             separate_signature: true
+            show_if_no_docstring: true
             show_signature_annotations: true
             show_root_full_path: true
             show_root_heading: true

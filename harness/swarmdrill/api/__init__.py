@@ -19,16 +19,27 @@ Example:
 """
 
 from swarmdrill._internal.backup.backup import Backup
-from swarmdrill._internal.backup.inspector.backup_set import diff_states
-from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect
+from swarmdrill._internal.backup.inspector.backup_set import ChangedObject, diff_states
+from swarmdrill._internal.backup.inspector.dependencies import Dependency
+from swarmdrill._internal.backup.inspector.findings import Finding, Weight
+from swarmdrill._internal.backup.inspector.identity import Identity
+from swarmdrill._internal.backup.inspector.inspection import Inspection, LogExtent, inspect
+from swarmdrill._internal.backup.inspector.objects import Detail, ObjectKind, StoredObject
+from swarmdrill._internal.backup.inspector.replay import Member, StoredState
 from swarmdrill._internal.backup.inspector.source import read_backup
+from swarmdrill._internal.backup.inspector.state_files import StateFiles
+from swarmdrill._internal.backup.log_entries import RaftLog
+from swarmdrill._internal.backup.manifest import CopyFinding, CopyKind, File, Manifest
 from swarmdrill._internal.backup.raft.model import ReplicaFate
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
-from swarmdrill._internal.base.messages import Message, as_message, message, quoted
-from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.base.messages import Argument, Message, Named, Value, as_message, message, quoted
+from swarmdrill._internal.base.programs import Runner
+from swarmdrill._internal.base.settings import Pause, Settings, Shard
 from swarmdrill._internal.base.trace import phase, trial
-from swarmdrill._internal.base.waiting import Answer, Done, Never, NotYet
+from swarmdrill._internal.base.waiting import Answer, Clock, Condition, Done, Never, NotYet
 from swarmdrill._internal.host.host import Host
+from swarmdrill._internal.judge.state import ClusterState, SwarmObject
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.faults.interface import Fault
 from swarmdrill._internal.lab.faults.loading import FaultLoader
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
@@ -38,17 +49,27 @@ from swarmdrill._internal.lab.machines.capabilities import (
     OWN_DISK,
     SERVICE_VIPS,
     SNAPSHOTS,
+    CapabilitySource,
+    Need,
     ProviderReport,
     abilities,
 )
+from swarmdrill._internal.lab.machines.hypervisor import LabHypervisor
+from swarmdrill._internal.lab.machines.lab import Lab
+from swarmdrill._internal.lab.machines.plan import Node
 from swarmdrill._internal.lab.machines.provider import Hypervisor, Label, Provider
+from swarmdrill._internal.lab.machines.ssh import CommandResult, SshConnection
+from swarmdrill._internal.lab.swarm.api.lists import Document, Filters, ListEndpoint, Row
 from swarmdrill._internal.lab.swarm.clock import sync_with_host as sync_clock
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.swarm.engine import Engine
+from swarmdrill._internal.lab.swarm.engine import Engine, WhalesClient
 from swarmdrill._internal.lab.swarm.files import read_manifest
-from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.logs import LogMark
+from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent, EngineRefused, Reply
+from swarmdrill._internal.lab.swarm.shell import CommandFailed, Shell
 from swarmdrill._internal.lab.swarm.snapshots import roll_back, snapshot
+from swarmdrill._internal.lab.swarm.views import ManagerView, NodeView
 from swarmdrill._internal.lab.workload.example_stack import INDEX_HTML as EXAMPLE_PAGE, write_compose_file, write_index
 from swarmdrill._internal.lab.workload.objects import (
     configs,
@@ -58,17 +79,20 @@ from swarmdrill._internal.lab.workload.objects import (
     wait_everywhere,
     wait_nowhere,
 )
+from swarmdrill._internal.lab.workload.options import FileMount
+from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.lab.workload.services import (
     create as create_service,
     remove as remove_service,
     update as update_service,
 )
-from swarmdrill._internal.lab.workload.stack import Stack
+from swarmdrill._internal.lab.workload.stack import Stack, StackView
 from swarmdrill._internal.lab.workload.tasks import served_page
 from swarmdrill._internal.lab.workload.volumes import create_volume, remove_volume, volumes
 from swarmdrill._internal.members.membership import demote, leave as leave_swarm, promote, remove as remove_node
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.raft_logs import (
+    LogComparison,
     compare_settled_logs,
     expect_matching_logs,
     expect_newest,
@@ -76,6 +100,7 @@ from swarmdrill._internal.observe.raft_logs import (
     wait_for_replicated_log,
 )
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
+from swarmdrill._internal.observe.recovery.timing import UnlockCallback
 from swarmdrill._internal.observe.state import read_healthy_state, summarize_changes, wait_for_same_state
 from swarmdrill._internal.observe.state_markers import (
     ManagerState,
@@ -88,7 +113,7 @@ from swarmdrill._internal.procedures.cold_backup import DocumentProcedure, numbe
 from swarmdrill._internal.procedures.interface import Procedure, Restoration
 from swarmdrill._internal.procedures.steps import DocumentSteps, Steps, StepsAround
 from swarmdrill._internal.procedures.unlocking import UnlockingSteps
-from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
+from swarmdrill._internal.pytestplugin.markers import Severity, Shape, case, scenario
 
 __all__ = [  # noqa: RUF022  (grouped as in the reference)
     # Scenarios
@@ -105,11 +130,19 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "phase",
     "trial",
     "Settings",
+    "Pause",
+    "Shard",
+    "Severity",
+    "Argument",
+    "Value",
+    "Named",
     # Waits and errors
     "Answer",
     "Done",
     "NotYet",
     "Never",
+    "Condition",
+    "Clock",
     "ConditionNotMet",
     "LabBroken",
     "UsageProblem",
@@ -121,9 +154,21 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "DaemonError",
     "DaemonSilent",
     "EngineRefused",
+    "WhalesClient",
+    "Row",
+    "Filters",
+    "Document",
+    "CommandResult",
+    "CommandFailed",
+    "Node",
+    "ManagerView",
+    "NodeView",
+    "LogMark",
+    "InjectedFault",
     "sync_clock",
     "snapshot",
     "roll_back",
+    "Need",
     "SNAPSHOTS",
     "SERVICE_VIPS",
     "OWN_CLOCK",
@@ -135,10 +180,12 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "remove_node",
     # Workloads
     "Stack",
+    "StackView",
     "EXAMPLE_PAGE",
     "write_compose_file",
     "write_index",
     "create_service",
+    "FileMount",
     "update_service",
     "remove_service",
     "configs",
@@ -152,10 +199,13 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "remove_volume",
     "served_page",
     "AvailabilityProbe",
+    "UnlockCallback",
     # Swarm state and Raft logs
     "read_healthy_state",
     "wait_for_same_state",
     "summarize_changes",
+    "ClusterState",
+    "SwarmObject",
     "ManagerState",
     "make_old_state",
     "make_newest_state",
@@ -167,6 +217,7 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "expect_newest",
     "expect_matching_logs",
     "ReplicaFate",
+    "LogComparison",
     # Procedures
     "Procedure",
     "Restoration",
@@ -178,11 +229,26 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "UnlockingSteps",
     "Backup",
     "read_manifest",
+    "Manifest",
+    "File",
+    "CopyFinding",
+    "CopyKind",
     # Backup files
     "read_backup",
     "inspect",
     "Inspection",
     "diff_states",
+    "ChangedObject",
+    "Identity",
+    "LogExtent",
+    "Finding",
+    "Weight",
+    "Dependency",
+    "StoredState",
+    "Member",
+    "StoredObject",
+    "ObjectKind",
+    "Detail",
     # Faults and providers
     "Fault",
     "FaultLoader",
@@ -191,6 +257,18 @@ __all__ = [  # noqa: RUF022  (grouped as in the reference)
     "Label",
     "ProviderReport",
     "abilities",
+    "CapabilitySource",
     "EngineRelease",
     "Host",
+    # Opaque types: only their names are public
+    "Lab",
+    "LabHypervisor",
+    "Shell",
+    "SshConnection",
+    "ListEndpoint",
+    "ProbeService",
+    "IgnoredField",
+    "RaftLog",
+    "StateFiles",
+    "Runner",
 ]

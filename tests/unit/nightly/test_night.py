@@ -193,7 +193,8 @@ class TestProfile:
     """The project's own profile."""
 
     def test_profile_lists_the_expected_steps(self) -> None:
-        containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "stock-host"]
+        containers = ["catalogue", "examples"]
+        containers += ["fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "stock-host"]
         containers += ["hosts", "lab", "browser", "procedures", "shop", "upgrades", "challenges", "unit"]
         assert list(profile.steps()) == [
             *containers,

@@ -38,7 +38,8 @@ ALLOWED_IMPORTS |= {"time.monotonic", "typing"} | {
         *("lab.swarm.snapshots", "lab.swarm.views"),
     )
 }
-ALLOWED_IMPORTS |= {f"swarmdrill.api.{name}" for name in api.__all__ if name != "Engine"}
+LOW_LEVEL_TYPES = ("Engine", "WhalesClient", "ListEndpoint", "Shell", "SshConnection", "Runner", "Lab", "LabHypervisor")
+ALLOWED_IMPORTS |= {f"swarmdrill.api.{name}" for name in api.__all__ if name not in LOW_LEVEL_TYPES}
 ALLOWED_BUILTINS = {
     *("bool", "dict", "float", "frozenset", "int", "list", "object", "set", "str", "tuple"),
     *("all", "any", "enumerate", "len", "map", "next", "range", "reversed", "sorted", "zip"),

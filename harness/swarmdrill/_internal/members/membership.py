@@ -10,8 +10,9 @@ from functools import partial
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet, try_wait
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
+from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.formation import join_token
-from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.machine import Machine, engine_of
 from swarmdrill._internal.lab.swarm.replies import Reply
 from swarmdrill._internal.lab.swarm.views import NodeView, list_node_views
 from swarmdrill._internal.members import conditions
@@ -57,13 +58,14 @@ def leave(machine: Machine, *, force: bool = True) -> Reply:
     return machine.engine.wait(message("{machine} leaves the swarm", machine=machine), try_leave, seconds=READY_SECONDS)
 
 
-def demote(member: Machine, *, through: Machine) -> Reply:
-    return through.engine.typed(f"node demote {member.name}")
+def demote(member: Machine, *, through: Engine | Machine) -> Reply:
+    """Run `docker node demote` on the manager `through`."""
+    return engine_of(through).typed(f"node demote {member.name}")
 
 
-def promote(*members: Machine, through: Machine) -> Reply:
+def promote(*members: Machine, through: Engine | Machine) -> Reply:
     """Run a single `docker node promote` for all `members` on the manager `through`."""
-    return through.engine.typed(f"node promote {' '.join(member.name for member in members)}")
+    return engine_of(through).typed(f"node promote {' '.join(member.name for member in members)}")
 
 
 def advertised_address(machine: Machine) -> str:
@@ -106,8 +108,9 @@ def wait_knows_manager(cluster: Cluster, member: Machine, endpoint: str) -> Mess
     return cluster.wait(what, partial(conditions.poll_known_manager, member, endpoint), seconds=READY_SECONDS)
 
 
-def remove(member: str, *, through: Machine, force: bool = False) -> Reply:
-    return through.engine.typed(f"node rm{' --force' if force else ''} {member}")  # `member` is a node's name or id
+def remove(member: str, *, through: Engine | Machine, force: bool = False) -> Reply:
+    """Run `docker node rm` on the manager `through`. `member` is a node's name or id."""
+    return engine_of(through).typed(f"node rm{' --force' if force else ''} {member}")
 
 
 def wait_members(

@@ -17,6 +17,7 @@ from swarmdrill._internal.lab.swarm import listing
 from swarmdrill._internal.lab.swarm.api.lists import CONFIGS, NODES, SECRETS, TASKS
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS
 from swarmdrill._internal.lab.swarm.engine import Engine
+from swarmdrill._internal.lab.swarm.machine import Machine, engine_of
 from swarmdrill._internal.lab.swarm.replies import EngineRefused, is_leaderless_error, short_error
 from swarmdrill._internal.lab.workload.image_names import without_alias
 
@@ -41,13 +42,13 @@ def read_cluster_state(engine: Engine) -> ClusterState:
     return _read_until(engine, lambda _: True)
 
 
-def read_healthy_state(engine: Engine) -> ClusterState:
+def read_healthy_state(engine: Engine | Machine) -> ClusterState:
     """Read the state once every node is ready and every manager reachable, as a baseline for comparisons.
 
     After an election, node status is unknown until the nodes report, and no later state would match that. Raises
     ConditionNotMet after 120 s (scaled).
     """
-    return _read_until(engine, _is_healthy, seconds=ELECTION_SECONDS)
+    return _read_until(engine_of(engine), _is_healthy, seconds=ELECTION_SECONDS)
 
 
 def _is_healthy(state: ClusterState) -> bool:
@@ -58,7 +59,7 @@ def _is_healthy(state: ClusterState) -> bool:
 
 
 def wait_for_same_state(
-    engine: Engine, before: ClusterState, part: Callable[[ClusterState], ClusterState] = lambda state: state
+    engine: Engine | Machine, before: ClusterState, part: Callable[[ClusterState], ClusterState] = lambda state: state
 ) -> ClusterState:
     """Read the state until it equals `before`, for at most 30 s (scaled), and return the last read.
 
@@ -72,7 +73,7 @@ def wait_for_same_state(
         return states_read[-1] == before
 
     try:
-        _read_until(engine, is_same)
+        _read_until(engine_of(engine), is_same)
     except ConditionNotMet:
         if not states_read:  # no read succeeded; a state that merely differs is returned
             raise

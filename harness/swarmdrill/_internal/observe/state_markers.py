@@ -130,6 +130,7 @@ def _poll_config_list(machine: Machine) -> Answer[tuple[str, ...]]:
 
 
 def common_state(states: Mapping[str, ManagerState]) -> Message:
+    """Describe the state that all managers show, or say that they disagree."""
     distinct = set(states.values())
     return as_message(distinct.pop()) if len(distinct) == 1 else MANAGERS_DISAGREE
 

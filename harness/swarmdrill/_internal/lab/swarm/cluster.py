@@ -98,6 +98,7 @@ class Cluster:
         return self.of_machines(machines)
 
     def of_machines(self, machines: Sequence[Machine]) -> "Cluster":
+        """Return a cluster that has only these machines."""
         return Cluster(
             machines,
             self.clock,
@@ -113,10 +114,12 @@ class Cluster:
 
     @property
     def managers(self) -> tuple[Machine, ...]:
+        """The machines that were booted as managers, whatever their role is now."""
         return tuple(machine for machine in self.machines if machine.node.role == "manager")
 
     @property
     def workers(self) -> tuple[Machine, ...]:
+        """The machines that were booted as workers, whatever their role is now."""
         return tuple(machine for machine in self.machines if machine.node.role == "worker")
 
     @property
@@ -125,6 +128,7 @@ class Cluster:
         return self.managers[0].engine
 
     def machine(self, name: str) -> Machine:
+        """Return the machine with this name, such as `manager1`."""
         return next(machine for machine in self.machines if machine.name == name)
 
     def wait(
@@ -160,6 +164,7 @@ class Cluster:
         return require_stable(what, condition, seconds=seconds, clock=self.clock)
 
     def on_each(self, action: Callable[[Machine], T], machines: Sequence[Machine]) -> dict[str, T]:
+        """Call `action` for all `machines` in parallel, and return the results by machine name."""
         return on_each(action, machines)
 
     def mark_logs(self, machines: Sequence[Machine] | None = None) -> LogMark:
@@ -182,6 +187,7 @@ class Cluster:
         return self.on_each(lambda machine: read_manager_view(machine.engine), self.managers)
 
     def describe_views(self) -> str:
+        """Describe every manager's view of the nodes, one on each line."""
         return "\n".join(f"  {view.describe()}" for view in self.views().values())
 
     def leader(self) -> Machine:
@@ -199,6 +205,7 @@ class Cluster:
         return (leader, *(machine for machine in self.managers if machine != leader))
 
     def followers(self) -> tuple[Machine, ...]:
+        """Wait for a leader, and return the other managers."""
         return self.managers_leader_first()[1:]  # the first one is the leader
 
     def change_leader(self) -> None:

@@ -24,6 +24,7 @@ _ENDPOINT_BY_KIND = {"service": SERVICES, "secret": SECRETS, "config": CONFIGS, 
 
 
 def create_config(engine: Engine | Machine, name: str, content: str) -> None:
+    """Create a config. Raises EngineRefused."""
     # python-on-whales takes the content as a file only.
     with tempfile.NamedTemporaryFile("w", prefix="swarmdrill-", encoding="utf-8") as file:
         file.write(content)
@@ -78,6 +79,7 @@ def remove_config_with_retry(cluster: Cluster, machine: Machine, name: str) -> N
 
 
 def configs(engine: Engine | Machine) -> tuple[str, ...]:
+    """Return the names of the configs that a manager lists."""
     return list_object_names(engine_of(engine), "config")
 
 

@@ -84,9 +84,11 @@ class Stack:
     compose_file: Path
 
     def service(self, short_name: str) -> str:
+        """Return Docker's name for a service of the Compose file, such as `shop_web` for `web`."""
         return f"{self.name}_{short_name}"
 
     def config(self, short_name: str) -> str:
+        """Return Docker's name for a config of the Compose file."""
         return f"{self.name}_{short_name}"
 
     def deploy(self, cluster: Cluster) -> None:

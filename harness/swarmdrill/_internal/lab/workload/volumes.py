@@ -10,10 +10,12 @@ from swarmdrill._internal.lab.workload.tasks import exec_in_service
 
 
 def create_volume(engine: Engine | Machine, name: str) -> None:
+    """Create a local volume on one node. Raises EngineRefused."""
     engine_of(engine).ask(lambda client: str(client.volume.create(name)), why=message("create a volume"))
 
 
 def remove_volume(engine: Engine | Machine, name: str) -> None:
+    """Remove a volume from one node. Raises EngineRefused if it is in use."""
     engine_of(engine).ask(lambda client: client.volume.remove(name), why=message("remove the volume"))
 
 
@@ -38,4 +40,5 @@ def list_files(cluster: Cluster, service: str) -> list[str]:
 
 
 def volumes(engine: Engine | Machine) -> tuple[str, ...]:
+    """Return the names of one node's volumes."""
     return tuple(engine_of(engine).docker("volume", "ls", "--quiet", why=message("list volumes")).or_raise().split())
