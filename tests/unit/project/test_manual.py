@@ -6,6 +6,8 @@ import runpy
 import pytest
 
 from fakes import ROOT
+from manual import pages, rendering
+from manual.examples import Example, load_examples
 from swarmdrill._internal.cli.main import SUBCOMMANDS
 
 DOCS = ROOT / "docs"
@@ -42,3 +44,33 @@ def test_translations_have_the_same_commands(page):
     english, japanese = ((DOCS / f"{page}{end}").read_text(encoding="utf-8") for end in (".md", ".ja.md"))
     assert code_blocks(english)
     assert code_blocks(english) == code_blocks(japanese)
+
+
+def test_shown_files_and_output_are_current():
+    assert [page.name for page in pages.find_outdated_pages(load_examples())] == [], "run: python -m manual"
+
+
+def test_every_example_is_shown():
+    blocks = (each for page in pages.list_pages() for each in pages.BLOCK.finditer(page.read_text(encoding="utf-8")))
+    assert {each["name"] for each in blocks if each["kind"] == "output"} == set(load_examples())
+
+
+def test_output_that_was_never_recorded_is_removed_from_a_marked_block():
+    examples = {"new": Example(name="new", command="swarmdrill certify", needs="lab")}
+    block = "```console\n$ swarmdrill certify\nrestores\n```\n"
+    updated = pages.update_page(f"<!-- output: new -->\n{block}{block}", examples)
+    assert updated == f"<!-- output: new -->\n```console\n$ swarmdrill certify\n```\n{block}"
+
+
+def test_excerpt_marks_what_it_leaves_out_and_needs_its_lines():
+    assert rendering.excerpt(["a", "b", "c"], start="", stop="") == ["a", "b", "c"]
+    assert rendering.excerpt(["a", "b", "c"], start="b", stop="c") == ["...", "b", "..."]
+    with pytest.raises(ValueError, match="no line"):
+        rendering.excerpt(["a"], start="reworded", stop="")
+
+
+def test_recorded_certificate_is_shown_as_the_terminal_summary(monkeypatch):
+    monkeypatch.setattr("manual.examples.RECORDED", ROOT / "tests/unit/compat/released")
+    block = rendering.render(Example(name="certificate", command="swarmdrill certify", needs="lab"))
+    assert block.startswith("$ swarmdrill certify\n...\n")
+    assert block.endswith("certificate: reports/certificate.html\n")

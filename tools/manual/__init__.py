@@ -1,0 +1,1 @@
+"""Keep the files and the command output that the manual shows true: `python -m manual`."""

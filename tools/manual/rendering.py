@@ -1,0 +1,83 @@
+"""Render an example's console block from what was recorded, with the product's own formatting."""
+
+import gzip
+import re
+from datetime import UTC, datetime
+from itertools import takewhile
+from pathlib import Path
+
+from manual.examples import ROOT, Example
+from swarmdrill._internal.cli.certify.output import format_certificate
+from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER
+from swarmdrill._internal.commands.certify.certificate.explanation import explain_findings
+from swarmdrill._internal.commands.verify.drill.report import RESULT_FILE, DrillVerification, Finding, format_result
+from swarmdrill._internal.commands.verify.drill.verdict import advice_for, judge_restore
+from swarmdrill._internal.judge.recording import Recording, read_recordings
+from swarmdrill._internal.pipeline.outcome import StoredReason
+from swarmdrill._internal.pipeline.request.drill_file import Disaster
+
+OMITTED = "..."
+
+
+def render(example: Example) -> str:
+    """Return the commands and their output. An example that has not been recorded gets only its commands."""
+    commands = [f"$ {line}" for line in example.command.splitlines()]
+    return "".join(f"{line.rstrip()}\n" for line in (*commands, *read_output(example)))
+
+
+def read_output(example: Example) -> list[str]:
+    """Return the lines to show, with a mark where some are left out; none if the example has not been recorded."""
+    if example.observations:
+        lines = [OMITTED, *_judge_again(example), OMITTED]
+    elif example.certificate_file.is_file():
+        certificate = CERTIFICATE_ADAPTER.validate_json(example.certificate_file.read_bytes())
+        lines = [OMITTED, *format_certificate(certificate, Path("reports")).splitlines()]
+    elif example.output_file.is_file():
+        lines = example.output_file.read_text(encoding="utf-8").strip("\n").splitlines()
+    else:
+        return []
+    return excerpt(lines, example.start, example.stop)
+
+
+def excerpt(lines: list[str], start: str, stop: str) -> list[str]:
+    """Return the lines from `start` until before `stop`. Raises ValueError if no line matches one of these patterns."""
+    first = _find_line(lines, start, 0)
+    end = _find_line(lines, stop, first + 1) if stop else len(lines)
+    before = [OMITTED] if first else []
+    after = [OMITTED] if stop else []
+    return [*before, *lines[first:end], *after]
+
+
+def _find_line(lines: list[str], pattern: str, first: int) -> int:
+    for index in range(first, len(lines)):
+        if re.search(pattern, lines[index]):
+            return index
+    raise ValueError(f"no line of the output matches {pattern!r}; update tools/manual/examples.toml")
+
+
+def _judge_again(example: Example) -> list[str]:
+    """Return the findings of a drill's last checkpoint, as its command prints them."""
+    (recording,) = read_recordings(gzip.decompress((ROOT / example.observations).read_bytes()))
+    lines = _verify_lines(recording) if example.command.startswith("swarmdrill verify") else _certify_lines(recording)
+    if not lines:
+        raise ValueError(f"{example.observations} has no finding to show")
+    return lines
+
+
+def _verify_lines(recording: Recording) -> list[str]:
+    reasons = judge_restore(recording, step_findings=[], limitations=[]).findings
+    result = DrillVerification(
+        issued=datetime.now(UTC),
+        backup="",
+        findings=[Finding(each.cause.value, each.text, each.machine) for each in reasons],
+        advice={each.cause.value: advice_for(each.cause) for each in reasons},
+    )
+    # The later lines describe the run itself, which the observations do not.
+    return [*takewhile(lambda line: RESULT_FILE not in line, format_result(result, Path()))]
+
+
+def _certify_lines(recording: Recording) -> list[str]:
+    failures = recording.checkpoints[-1].assess().failures
+    # A stored reason must name a disaster, but these lines do not show it.
+    reasons = [StoredReason.from_reason(each, Disaster.VOLUMES_LOST) for each in failures]
+    return [f"      {line}" for line in explain_findings(reasons, step_errors=())]
