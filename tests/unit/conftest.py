@@ -27,7 +27,8 @@ from fakes.isolation import unaudited
 from fakes.isolation.fence import Fence
 from fakes.simulator import serial_executor
 from swarmdrill._internal.base import directories, locations
-from swarmdrill._internal.host import client, kernel, libvirt, support, tools
+from swarmdrill._internal.host import client, kernel, libvirt, pitfalls, support, tools
+from swarmdrill._internal.host.setup import sudo
 from swarmdrill._internal.lab.machines.containers import provider
 
 CHECKOUT = Path(fakes.__file__).resolve().parents[2]
@@ -84,6 +85,10 @@ def a_bare_host(environment_is_left: None, monkeypatch: pytest.MonkeyPatch, tmp_
     monkeypatch.setattr(client, "pin_path", lambda: tmp_path / "nothing-chosen" / "docker")
     monkeypatch.setattr(locations, "user_state_directories", list)
     monkeypatch.setattr(tools, "ADMIN_DIRECTORIES", ())
+    monkeypatch.setattr(tools, "DEBIAN_KEYRING", tmp_path / "no-keyring")
+    monkeypatch.setattr(pitfalls, "APPARMOR_PROFILES", tmp_path / "no-apparmor")
+    monkeypatch.setattr(sudo, "user_name", lambda: "user")
+    monkeypatch.setattr(sudo, "has_group", lambda group: False)
     monkeypatch.setattr(directories, "MOUNTS_FILE", Path(os.devnull))
     monkeypatch.setattr(libvirt, "TUN", Path(os.devnull))
     monkeypatch.setattr(support, "ARCHITECTURE", "x86_64")

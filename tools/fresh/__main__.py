@@ -2,7 +2,7 @@
 
 `--programs` runs `make check` and `make programs` instead. `--wheel` installs the wheel, sets up and drills. `--hosts`
 drills from one machine on three others, which fail in turn. `--proof` plants faults and checks that each is detected.
-`--remove` only cleans up after a killed run.
+`--no-terminal` runs the command that setup prints when sudo cannot ask. `--remove` only cleans up after a killed run.
 
 Exit status: 0 passed, 1 a step failed, 2 this host cannot run it, 3 this host's engine failed.
 """
@@ -23,12 +23,14 @@ from fresh.junit import JUnitCase
 from fresh.machine import REPOSITORY, remove_all
 from fresh.package_sources import Configuration
 from fresh.runner import Result
-from fresh.steps import PHASES, PROGRAMS, WHEEL
+from fresh.steps import NO_TERMINAL, PHASES, PROGRAMS, WHEEL
 from swarmdrill._internal.base import locations, locks, trace
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.programs import HOST_TIMEOUT_SCALE
 from swarmdrill._internal.host import engine
 from swarmdrill._internal.host.host import this_host
+from swarmdrill._internal.lab.machines.build import sources
 from swarmdrill._internal.reports.console import Console
 
 GOOD, FAILED, BAD_REQUEST, BROKEN, INTERRUPTED = 0, 1, 2, 3, 130
@@ -46,6 +48,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     what.add_argument("--hosts", action="store_true", help="drill from one on three others, over ssh")
     what.add_argument("--proof", action="store_true", help="plant faults, and see whether each is noticed")
     what.add_argument("--remove", action="store_true", help="only remove what a trial left that was killed")
+    what.add_argument("--no-terminal", action="store_true", help="set up with the command that setup prints")
+    parser.add_argument("--release", default="", help="Debian's code name, such as trixie (default: this host's)")
     options = parser.parse_args(arguments)
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, _interrupted)
@@ -60,10 +64,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
             remove_all()
             try:
                 if options.proof:
-                    return prove()
+                    return prove(options.release)
                 if options.hosts:
-                    return run(hosts.PHASES, hosts.start_hosts_with_one_slow)
-                return run(PROGRAMS if options.programs else WHEEL if options.wheel else PHASES)
+                    return run(hosts.PHASES, hosts.start_hosts_with_one_slow, options.release)
+                if options.no_terminal:
+                    return run(NO_TERMINAL, release=options.release)
+                return run(
+                    PROGRAMS if options.programs else WHEEL if options.wheel else PHASES, release=options.release
+                )
             finally:
                 remove_all()
     except UsageProblem as problem:
@@ -95,13 +103,26 @@ def _no_other_hosts(_: str, configuration: Configuration) -> AbstractContextMana
     return nullcontext(configuration)
 
 
-def run(phases: runner.Phases, beside: StartHosts = _no_other_hosts) -> int:
+def _prepare(release: str) -> tuple[str, Configuration]:
+    """Return the image and configuration of a bare machine with that Debian release, by default this host's."""
+    release = release or base_image.release()
+    configuration = package_sources.collect_configuration(package_sources.this_host())
+    (mirror,) = sources.configured_debian_mirror() or [sources.default_mirror()]
+    configuration.use_only_debian(mirror, release)
+    # As in Debian's container images: a disposable machine need not sync each file that it installs.
+    configuration.files["/etc/dpkg/dpkg.cfg.d/unsafe-io"] = b"force-unsafe-io\n"
+    if HOST_TIMEOUT_SCALE > 1:
+        configuration.environment["SWARMDRILL_TIMEOUT_SCALE"] = str(HOST_TIMEOUT_SCALE)
+    return base_image.ensure(release), configuration
+
+
+def run(phases: runner.Phases, beside: StartHosts = _no_other_hosts, release: str = "") -> int:
     """Test HEAD on fresh machines, phase by phase, and write `reports/junit/fresh.xml`: a test case for each step.
 
     JUnit files written on the machines are copied next to it as `fresh-SUITE.xml`. `beside` starts any other hosts
     that the steps need.
     """
-    image, configuration = base_image.ensure(), package_sources.collect_configuration(package_sources.this_host())
+    image, configuration = _prepare(release)
     started = time.monotonic()
     print(f"fresh machines with {', '.join(base_image.PREREQUISITES)}, for HEAD {runner.describe_head()}", flush=True)
     shutil.rmtree(LOGS, ignore_errors=True)
@@ -115,9 +136,9 @@ def run(phases: runner.Phases, beside: StartHosts = _no_other_hosts) -> int:
     return FAILED if bad else GOOD
 
 
-def prove() -> int:
+def prove(release: str = "") -> int:
     """Plant every fault, and return success if all were detected."""
-    image, configuration = base_image.ensure(), package_sources.collect_configuration(package_sources.this_host())
+    image, configuration = _prepare(release)
     print(f"faults planted in HEAD {runner.describe_head()}", flush=True)
     unseen = planted.find_undetected_faults(image, configuration, LOGS)
     write_proof(unseen, JUNIT.with_name("fresh-proof.xml"))

@@ -1,4 +1,4 @@
-"""Build the image of a fresh machine: this host's Debian release with only the README's prerequisites."""
+"""Build the image of a fresh machine: a Debian release with only the README's prerequisites."""
 
 import hashlib
 import platform
@@ -48,25 +48,27 @@ def _options() -> tuple[str, ...]:
     )
 
 
-def tag() -> str:
+def tag(suite: str = "") -> str:
     """Return the image's tag. It changes with every input except the package versions in the archive."""
     content = hashlib.sha256(repr(_options()).encode() + Path(__file__).read_bytes())
-    return f"swarmdrill/fresh:{release()}-{content.hexdigest()[:12]}"
+    return f"swarmdrill/fresh:{suite or release()}-{content.hexdigest()[:12]}"
 
 
-def ensure() -> str:
+def ensure(suite: str = "") -> str:
     """Return the image's tag, building the image first if it is missing, which takes about 30 s.
 
-    Raises UsageProblem if this host is not Debian, and LabBroken with the end of mmdebstrap's output if that fails.
+    `suite` defaults to this host's release. Raises UsageProblem if this host is not Debian, and LabBroken with the end
+    of mmdebstrap's output if that fails.
     """
-    name = tag()
+    suite = suite or release()
+    name = tag(suite)
     if not image.is_built(name, this_host()):
-        with sandbox.build_lock() as scratch, trace.phase("make a bare Debian {release}", release=release()):
-            _make(name, scratch)
+        with sandbox.build_lock() as scratch, trace.phase("make a bare Debian {release}", release=suite):
+            _make(name, suite, scratch)
     return name
 
 
-def _make(name: str, scratch: Path) -> None:
+def _make(name: str, suite: str, scratch: Path) -> None:
     work = sandbox.mmdebstrap_directory()
     ensure_owned_directory(work, 0o755)
     tree = scratch / "bare.tar"
@@ -74,7 +76,7 @@ def _make(name: str, scratch: Path) -> None:
         [
             *("env", f"TMPDIR={work}", "mmdebstrap", *_options()),
             f"--keyring={sources.debian_keyring()}",
-            *(release(), str(tree), *sources.configured_debian_mirror()),
+            *(suite, str(tree), *sources.configured_debian_mirror()),
         ]
     )
     sandbox.run(this_host().docker_command("import", f"--change=LABEL {LABEL}", str(tree), name))

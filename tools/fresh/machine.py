@@ -62,6 +62,7 @@ class Account:
 
 ROOT = Account("root", "/root")
 USER = Account("user", "/home/user")
+PASSWORD = "fresh-machine"  # of USER
 
 
 def start_command(image: str, network: str = "", name: str = "") -> list[str]:
@@ -150,15 +151,9 @@ class FreshMachine:
         self.do(account, f"git clone --quiet {origin} '{account.directory}'")
 
     def add_user(self) -> None:
-        """Add an ordinary user who may use sudo, with a home that others may not enter. Raises LabBroken."""
-        self.do(ROOT, f"useradd --create-home --shell /bin/bash {USER.name} && chmod 700 {USER.home}")
-        rule = f"{USER.name} ALL=(ALL:ALL) NOPASSWD: ALL\n"
-        self.put({f"/etc/sudoers.d/{USER.name}": rule.encode()})
-
-    def start_engine(self) -> None:
-        """Start the engine that setup installed, as an init system would. Raises LabBroken."""
-        self.do(ROOT, "setsid dockerd > /var/log/docker.log 2>&1 < /dev/null &")
-        self.do(ROOT, "timeout 60 sh -c 'until docker version; do sleep 0.1; done'")
+        """Add an ordinary user with sudo and a password, and a home that others may not enter. Raises LabBroken."""
+        self.do(ROOT, f"useradd --create-home --shell /bin/bash --groups sudo {USER.name} && chmod 700 {USER.home}")
+        self.do(ROOT, f"echo {USER.name}:{PASSWORD} | chpasswd")
 
     def do(self, account: Account, script: str) -> None:
         """Run a preparation script. Raises LabBroken if it fails or times out."""

@@ -112,6 +112,12 @@ class Configuration:
     environment: dict[str, str] = field(default_factory=dict)
     network: str = ""
 
+    def use_only_debian(self, mirror: str, suite: str) -> None:
+        """Replace this host's apt sources. Another vendor's packages, such as a newer Node.js, would hide faults."""
+        replaced = ("/etc/apt/sources", "/etc/apt/preferences", "/etc/apt/trusted", "/usr/share/keyrings/")
+        self.files = {path: content for path, content in self.files.items() if not path.startswith(replaced)}
+        self.files["/etc/apt/sources.list"] = f"deb {mirror} {suite} main\n".encode()
+
     def certificate(self, host: SourceHost, path: str) -> str:
         """Add a certificate file and return its new path. Debian's packages would overwrite it at its original path."""
         content = host.read(path)

@@ -132,8 +132,6 @@ def _run_step(machine: FreshMachine, step: Step, log: Path) -> Result:
         file.seek(begin)
         output = file.read().decode("utf-8", errors="replace").strip()
     problem = _problem(step, status, output)
-    if step.starts_engine and not problem:
-        machine.start_engine()
     if step.suite:
         # Also after a failure, so that the failed tests are counted.
         fetch_error = _fetch_junit(machine, step, log.parent)

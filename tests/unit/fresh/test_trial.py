@@ -23,8 +23,8 @@ from swarmdrill._internal.base.messages import message
 SETUP = Step(ROOT, "make setup", "setup")
 DRILL = Step(ROOT, "make drill", "drill")
 UNIT = Step(ROOT, "make unit", "unit", suite="unit")
-# This step must fail and print its `refusal`. The machine's engine is started afterwards.
-REFUSAL_STEP = Step(USER, "make setup, until it asks", "refuse", refusal="join the group", starts_engine=True)
+# This step must fail and print its `refusal`.
+REFUSAL_STEP = Step(USER, "make setup, until it asks", "refuse", refusal="join the group")
 
 
 class FakeMachine:
@@ -39,9 +39,6 @@ class FakeMachine:
 
     def give_repository(self, account: Account, archive: bytes) -> None:
         self.calls.append(f"clone for {account.name}")
-
-    def start_engine(self) -> None:
-        self.calls.append("engine")
 
     def get(self, account: Account, path: str) -> bytes:
         if path not in self.answers:
@@ -132,7 +129,6 @@ def test_refusal_passes_only_with_a_nonzero_status_and_the_expected_text(
     fakes.answers["refuse"] = (status, output)
     (result,) = fakes.run_phases({USER: (REFUSAL_STEP,)})
     assert (not result.problem) is passes
-    assert ("engine" in fakes.machines[USER].calls) is passes
 
 
 def test_output_of_earlier_steps_is_ignored(fakes: FakeMachines) -> None:

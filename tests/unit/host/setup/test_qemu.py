@@ -268,6 +268,7 @@ def test_without_root_the_line_that_adds_backports_is_shown(fake_apt: FakeApt, m
         install.set_up((fake_apt.requirement(EMULATED),))
     line = str(refused.value)
     assert "Suites: bookworm-backports" in line
-    assert f"| sudo tee {fake_apt.sources_dir}/bookworm-backports.sources && sudo apt-get update" in line
+    assert """sudo sh -c 'printf %s "$1" > "$2"' sh '""" in line
+    assert f"' {fake_apt.sources_dir}/bookworm-backports.sources && sudo apt-get update" in line
     assert line.endswith("-t bookworm-backports qemu-system-x86 qemu-utils")
     assert fake_apt.calls() == []

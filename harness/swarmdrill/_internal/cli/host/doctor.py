@@ -9,7 +9,7 @@ from swarmdrill._internal.base.messages import message, message_from_error
 from swarmdrill._internal.base.settings import Settings, suggest_command
 from swarmdrill._internal.base.text import align_columns
 from swarmdrill._internal.host.host import Host
-from swarmdrill._internal.host.setup import doctor as setup_doctor, requirements
+from swarmdrill._internal.host.setup import __main__ as setup, doctor as setup_doctor, requirements
 from swarmdrill._internal.host.setup.doctor import SYMBOL_BY_SUCCESS, requirements_table
 from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.tools import ToolStatus
@@ -70,6 +70,7 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     engines = list(releases.builtin_releases())
     print(format_report(required, findings, reports, engines, remedy=remedy, plugin_tables=plugin_tables))
     print(localized(message("Work directory: {directory}", directory=settings.state_dir)))
+    setup.print_warnings(settings.provider)
     return ExitStatus.GOOD if setup_doctor.all_requirements_met(required, findings) else ExitStatus.FAILED
 
 

@@ -25,10 +25,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return TOO_OLD_EXIT_CODE
     parser = argparse.ArgumentParser(prog="python3 -m swarmdrill._internal.host.setup", description=__doc__)
     parser.add_argument("--check", action="store_true", help="change nothing; exit 1 when something is missing")
+    parser.add_argument("--no-engine", action="store_true", help="install everything but start nothing, for an image")
+    parser.add_argument("--can-serve", action="store_true", help="change nothing; exit 2 if setup cannot work here")
     options = parser.parse_args(arguments)
     from swarmdrill._internal.base.output import tolerate_any_encoding
 
     tolerate_any_encoding()
+    if options.can_serve:
+        return can_serve()
     from swarmdrill._internal.base.directories import prepare_state_directory
     from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
     from swarmdrill._internal.base.languages import localized
@@ -44,7 +48,45 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print("make setup:", localized(message_from_error(problem)), file=sys.stderr)
         return ExitStatus.BAD_REQUEST
     action = check if options.check else set_up
+    if options.no_engine:
+        from swarmdrill._internal.host.setup import requirements
+
+        required = requirements.list_requirements(settings.provider, settings.docker_host)
+        return action(settings.provider, settings.docker_host, requirements.select_for_image(required))
     return action(settings.provider, settings.docker_host)
+
+
+def can_serve() -> ExitStatus:
+    """Return GOOD if setup can serve this host. Otherwise print the reason, and return BAD_REQUEST."""
+    from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
+    from swarmdrill._internal.base.languages import localized
+    from swarmdrill._internal.base.messages import message_from_error
+    from swarmdrill._internal.base.settings import Settings, ini_lookup
+    from swarmdrill._internal.host.setup import obstacles, requirements
+
+    try:
+        settings = Settings.read({}, ini_lookup())
+    except UsageProblem:
+        return ExitStatus.GOOD  # the host is not at fault, and the setup that follows reports the setting
+    try:
+        required = requirements.list_requirements(settings.provider, settings.docker_host)
+        obstacle = obstacles.find_obstacle(required, settings.state_dir)
+    except UsageProblem as problem:
+        obstacle = message_from_error(problem)
+    if not obstacle:
+        return ExitStatus.GOOD
+    print(localized(obstacle), file=sys.stderr)
+    return ExitStatus.BAD_REQUEST
+
+
+def print_warnings(provider: str) -> None:
+    """Print what may break labs on this host although its requirements are met."""
+    from swarmdrill._internal.base import locations
+    from swarmdrill._internal.base.languages import localized
+    from swarmdrill._internal.host import pitfalls
+
+    for warning in pitfalls.list_warnings(provider, locations.state_directory()):
+        print(localized(warning), file=sys.stderr)
 
 
 def check(provider: str, docker_host: str, required: Sequence[Requirement] = ()) -> ExitStatus:
@@ -56,6 +98,7 @@ def check(provider: str, docker_host: str, required: Sequence[Requirement] = ())
     required = required or requirements.list_requirements(provider, docker_host)
     statuses = requirements.check_requirements(required)
     print(doctor.requirements_table(required, statuses, suggest_command("setup", provider)))
+    print_warnings(provider)
     return ExitStatus.GOOD if doctor.all_requirements_met(required, statuses) else ExitStatus.FAILED
 
 
@@ -84,6 +127,7 @@ def set_up(provider: str, docker_host: str, required: Sequence[Requirement] = ()
     except KeyboardInterrupt:
         print(localized(message("\n{this}: interrupted; run it again to resume", this=command)), file=sys.stderr)
         return ExitStatus.INTERRUPTED
+    print_warnings(provider)
     return ExitStatus.GOOD
 
 

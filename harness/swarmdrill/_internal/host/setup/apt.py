@@ -2,7 +2,6 @@
 
 import os
 import re
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -10,7 +9,7 @@ from swarmdrill._internal.base import programs
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host import tools
-from swarmdrill._internal.host.setup import steps
+from swarmdrill._internal.host.setup import steps, sudo
 
 PACKAGE_LISTS_DIRECTORY = Path("/var/lib/apt/lists")
 _UPDATE_SECONDS = 600
@@ -26,12 +25,8 @@ LISTS_DESCRIPTION = message("apt's package lists")
 
 
 def root_prefix() -> tuple[str, ...] | None:
-    """Return the prefix for commands that need root: empty for root, `sudo -n`, or None if neither works."""
-    if os.geteuid() == 0:
-        return ()
-    if tools.find_program("sudo") is None:
-        return None
-    return ("sudo", "-n") if programs.run(["sudo", "-n", "true"], timeout=programs.CALL_TIMEOUT_SECONDS).ok else None
+    """Return the prefix for commands that need root: empty for root, sudo, or None if neither works."""
+    return () if os.geteuid() == 0 else sudo.prefix()
 
 
 def has_package_lists() -> bool:
@@ -85,13 +80,24 @@ def require_root_prefix(packages: Sequence[str]) -> tuple[str, ...]:
         )
         raise steps.UserMustAct(problem)
     if (prefix := root_prefix()) is None:
-        commands = (("sudo", *UPDATE_COMMAND), install_command(names, ("sudo",)))
-        raise root_needed_error(" && ".join(map(shlex.join, commands)))
+        raise root_needed_error(sudo.command_line([installation(packages)]))
     return prefix
+
+
+def installation(packages: Sequence[str]) -> sudo.RootChange:
+    """Return the change that installs `packages`. Its commands also work before apt's first update."""
+    names = list(dict.fromkeys(map(_name_to_suggest, packages)))
+    undecided = [entry for entry in packages if "|" in entry and not _find_first_available(entry)]
+    # Unlike a name, a pattern may match nothing (apt-patterns(7)).
+    patterns = [f"?exact-name({name})" for entry in undecided for name in entry.split("|")[:-1]]
+    commands = [UPDATE_COMMAND, install_command([*patterns, *names])]
+    return sudo.RootChange(message("install {packages:,}", packages=names), commands)
 
 
 def _name_to_suggest(entry: str) -> str:
     older_name = entry.rpartition("|")[2]  # the last alternative
+    if older_name == entry:
+        return entry
     return _find_first_available(entry) or older_name  # before the first update, apt knows no candidates
 
 

@@ -1,7 +1,6 @@
 """Install newer packages from Debian's backports without changing the system's apt sources."""
 
 import re
-import shlex
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -11,7 +10,7 @@ from pathlib import Path
 from swarmdrill._internal.base.errors import SwarmdrillError
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.host import tools
-from swarmdrill._internal.host.setup import apt, steps
+from swarmdrill._internal.host.setup import apt, steps, sudo
 from swarmdrill._internal.host.tools import Version
 
 SOURCES_DIRECTORY = Path("/etc/apt/sources.list.d")
@@ -82,15 +81,22 @@ def install(packages: Sequence[str], minimum_version: Version, sudo_prefix: Sequ
             steps.run(apt.install_command(packages, sudo_prefix, install_options), timeout=apt.INSTALL_TIMEOUT_SECONDS)
 
 
-def manual_install_command(packages: Sequence[str]) -> str:
-    """Return the sudo command line that installs the packages from backports. Raises BackportsUnavailable."""
+def installation(packages: Sequence[str]) -> sudo.RootChange:
+    """Return the change with which a user installs the packages from backports. Raises BackportsUnavailable."""
     backports = backports_source()
     file = SOURCES_DIRECTORY / f"{backports.suite}{backports.suffix}"
-    return (
-        f"printf %s {shlex.quote(backports.text)} | sudo tee {file}"
-        f" && {shlex.join(('sudo', *apt.UPDATE_COMMAND))}"
-        f" && {shlex.join(apt.install_command(packages, ('sudo',), ('-t', backports.suite)))}"
-    )
+    commands = [
+        ("sh", "-c", 'printf %s "$1" > "$2"', "sh", backports.text, str(file)),
+        apt.UPDATE_COMMAND,
+        apt.install_command(packages, options=("-t", backports.suite)),
+    ]
+    description = message("install {packages:,} from {suite}", packages=packages, suite=backports.suite)
+    return sudo.RootChange(description, commands)
+
+
+def manual_install_command(packages: Sequence[str]) -> str:
+    """Return the sudo command line that installs the packages from backports. Raises BackportsUnavailable."""
+    return sudo.command_line([installation(packages)])
 
 
 def _rewrite_stanza(text: str, release: str, suite: str) -> str:

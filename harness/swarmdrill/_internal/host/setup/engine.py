@@ -5,14 +5,14 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from swarmdrill._internal.base import locations, programs
+from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host import address, client, inotify, tools
 from swarmdrill._internal.host.engine import MINIMUM_VERSION, check_engine_version, query_engine
 from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.host.services import ServiceAnswer
-from swarmdrill._internal.host.setup import apt, service, steps
+from swarmdrill._internal.host.setup import apt, service, steps, sudo
 from swarmdrill._internal.host.setup.daemon import Daemon
 
 STATE_SUBDIRECTORY = "engine"
@@ -20,10 +20,16 @@ CONTAINERD_PID_FILE = Path("/run/docker/containerd/containerd.pid")
 PROC = Path("/proc")
 _STOP_SECONDS = 90
 _POLL_SECONDS = 0.2
-_JOIN_GROUP_ADVICE = message(
-    "this user cannot access Docker: join the docker group, then run `{setup}` again:\n  sudo usermod "
-    '-aG docker "$USER" && newgrp docker',
-    setup=suggest_command("setup"),
+_SERVICE_NAME = message("the Docker Engine")
+# Starts dockerd through sudo where there is no systemd. Like a unit, it then belongs to the system, not to a checkout.
+_START_DETACHED = (
+    ("setsid", "--wait", "sh", "-c", "cd /; dockerd >>/var/log/docker.log 2>&1 </dev/null &"),
+    (
+        "sh",
+        "-c",
+        "for _ in $(seq 60); do docker version >/dev/null 2>&1 && exit; sleep 1; done; "
+        "tail /var/log/docker.log; exit 1",
+    ),
 )
 
 
@@ -64,7 +70,7 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
     """
     answer = query_engine(host)
     if answer.is_access_denied:
-        raise steps.UserMustAct(_JOIN_GROUP_ADVICE)
+        answer = _grant_access(host)
     if not answer.error:  # it already runs, so only its version is left to check
         if tools.parse_version(answer.version) < MINIMUM_VERSION:
             too_old = check_engine_version(host).problem
@@ -81,11 +87,11 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
         raise steps.UserMustAct(problem)
     dockerd_pid = find_dockerd_pid()
     if dockerd_pid is None:  # a second dockerd would take over the files of one that is not responding yet
-        service.start(message("the Docker Engine"), ["docker"], lambda: _launch(_daemon_or_default(daemon), host))
+        service.start(_SERVICE_NAME, ["docker"], lambda: _launch(_daemon_or_default(daemon), host), _START_DETACHED)
     with steps.step("wait for the Docker Engine to answer"):
         answer = _wait_for_engine(host, service.START_SECONDS)
     if answer.is_access_denied:
-        raise steps.UserMustAct(_JOIN_GROUP_ADVICE)
+        answer = _grant_access(host)
     if answer.error:
         situation = message("the engine was started")
         if dockerd_pid is not None:
@@ -99,6 +105,43 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
             setup=suggest_command("setup"),
         )
         raise steps.StepFailed(problem)
+
+
+def list_root_changes(host: Host) -> list[sudo.RootChange]:
+    """Return what `start` will have to do as root, once Docker is installed."""
+    answer = query_engine(host)
+    if not answer.error or not host.uses_default_socket:
+        return []
+    if answer.is_access_denied:
+        return _access_changes()
+    start_engine = service.start_change(_SERVICE_NAME, ["docker"], _START_DETACHED)
+    return [start_engine] if sudo.has_group("docker") else [start_engine, *_access_changes()]
+
+
+def _access_changes() -> list[sudo.RootChange]:
+    # A new group applies from the next login. Owning the socket gives the same access to the shell that is open now.
+    user, socket = sudo.user_name(), address.DEFAULT_SOCKET.removeprefix("unix://")
+    description = message("make {user} the owner of {socket}, so that no new login is needed", user=user, socket=socket)
+    return [sudo.join_group("docker"), sudo.RootChange(description, [("chown", user, socket)])]
+
+
+def _grant_access(host: Host) -> ServiceAnswer:
+    """Let this user use the local engine, and return its answer. Raises UserMustAct or StepFailed."""
+    sudo_prefix = apt.root_prefix()
+    if host.uses_default_socket and sudo_prefix is None:
+        raise apt.root_needed_error(sudo.command_line(_access_changes()))
+    if host.uses_default_socket and sudo_prefix:
+        for change in _access_changes():
+            change.apply(sudo_prefix)
+    answer = query_engine(host)
+    if answer.is_access_denied:
+        problem = message(
+            "The engine at {address} refuses this user ({error}). Ask its administrator for access.",
+            address=address.redact_address(host.engine),
+            error=answer.error,
+        )
+        raise steps.UserMustAct(problem)
+    return answer
 
 
 def find_dockerd_pid() -> int | None:
@@ -163,17 +206,23 @@ def remove_stale_containerd_pid(pid_file: Path) -> None:
             pid_file.unlink()
 
 
-def raise_inotify_limit() -> None:
-    """Raise the host's inotify instance limit until the next reboot, to allow many labs. Raises StepFailed."""
+def inotify_change() -> sudo.RootChange:
     # Write the file directly, because a host may lack sysctl(8).
     line = f"echo {inotify.RECOMMENDED_LIMIT} > {shlex.quote(str(inotify.LIMIT_FILE))}"
-    manual_command = shlex.join(("sudo", "sh", "-c", line))
+    description = message("allow {number} inotify instances until the next reboot", number=inotify.RECOMMENDED_LIMIT)
+    return sudo.RootChange(description, [("sh", "-c", line)])
+
+
+def raise_inotify_limit() -> None:
+    """Raise the host's inotify instance limit until the next reboot, to allow many labs. Raises StepFailed."""
+    change = inotify_change()
+    manual_command = sudo.command_line([change])
     if (prefix := apt.root_prefix()) is None:  # None: neither root nor able to use sudo
         raise steps.StepFailed(message("root is needed: {command}", command=manual_command))
-    with steps.step("allow {number} inotify instances until the next reboot", number=inotify.RECOMMENDED_LIMIT):
-        if prefix:  # not root, so use sudo
-            steps.run([*prefix, "sh", "-c", line], timeout=programs.CALL_TIMEOUT_SECONDS)
-            return
+    if prefix:  # not root, so use sudo
+        change.apply(prefix)
+        return
+    with steps.step("{text}", text=change.description):
         try:
             inotify.LIMIT_FILE.write_text(f"{inotify.RECOMMENDED_LIMIT}\n", encoding="ascii")
         except OSError as problem:

@@ -1,5 +1,6 @@
 """Run the setup: list the missing requirements, install them, and skip optional ones that are unavailable."""
 
+import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
@@ -7,7 +8,7 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, message_from_error
 from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host import tools
-from swarmdrill._internal.host.setup import apt, backports, requirements
+from swarmdrill._internal.host.setup import apt, backports, obstacles, requirements, sudo
 from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.setup.steps import StepFailed, UserMustAct
 from swarmdrill._internal.host.tools import ToolStatus
@@ -34,6 +35,11 @@ def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> N
             problem = statuses[requirement.name].problem
             raise UserMustAct(message("This host is not supported: {problem}, and {why}.", problem=problem, why=why))
         missing.append(requirement)
+    for requirement in missing:
+        if why := obstacles.upstream_advice(requirement):
+            raise UserMustAct(message("{name}: {why}", name=requirement.name, why=why))
+    if all(each.optional for each in missing):  # every `make` runs setup, so these alone are not worth a prompt
+        missing = _skip_packages_without_root(missing, skipped)
     if not missing:
         print(localized(_nothing_to_do_message(statuses, skipped)))
         return
@@ -41,6 +47,8 @@ def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> N
         name, problem = requirement.name, statuses[requirement.name].problem
         line = message("missing: {name}, which {why} ({problem})", name=name, why=requirement.purpose, problem=problem)
         print(localized(line))
+    _obtain_root(missing)
+    missing = _skip_packages_without_root(missing, skipped)
     _install_packages([requirement for requirement in missing if requirement.packages], skipped)
     for requirement in missing:
         _run_custom_installer(requirement, skipped)
@@ -48,6 +56,56 @@ def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> N
         print(localized(message("skipped: {name}: {reason}", name=name, reason=reason)))
     next_command = suggested_command or suggest_command("quickstart")
     print(localized(message("setup complete; ready for `{drill}`", drill=next_command)))
+
+
+def _obtain_root(missing: Sequence[Requirement]) -> None:
+    """Say what setup will do as root, and let sudo ask for the password.
+
+    Raises UserMustAct, with one command for all of it, if root is unavailable and a mandatory requirement needs it.
+    """
+    mandatory = [each for each in missing if not each.optional]
+    if os.geteuid() == 0 or not mandatory:
+        return
+    if _list_packages(mandatory) and tools.find_program("apt-get") is None:
+        return  # root would not help; `_install_packages` lists what to install
+    changes = _list_root_changes(missing)
+    if not changes:
+        return
+    sudo.announce(changes)
+    if apt.root_prefix() is not None or sudo.ask_for_password():
+        return
+    if not all(change.commands for change in changes):
+        return  # no command can replace that installer, so it gives its own advice
+    if any(each.packages or each.root_changes() for each in mandatory):
+        raise apt.root_needed_error(sudo.command_line(changes))
+
+
+def _list_root_changes(missing: Sequence[Requirement]) -> list[sudo.RootChange]:
+    """Return all that needs root. Optional changes come last, where their failure stops nothing else."""
+    mandatory = [each for each in missing if not each.optional]
+    optional = [each for each in missing if each.optional]
+    backported = [each for each in mandatory if each.packages and apt.has_package_lists() and _needs_backports(each)]
+    packages = _list_packages(each for each in missing if each not in backported)
+    changes = [apt.installation(packages)] if packages else []
+    for each in backported:
+        with _explaining_missing_backports(each):
+            changes.append(backports.installation(each.packages))
+    return changes + [change for each in (*mandatory, *optional) for change in each.root_changes()]
+
+
+def _needs_backports(requirement: Requirement) -> bool:
+    return bool(requirement.minimum_version and not requirement.upstream and _too_old_reason(requirement))
+
+
+def _skip_packages_without_root(missing: Sequence[Requirement], skipped: dict[str, Message]) -> list[Requirement]:
+    """Add the optional packages to `skipped` if root is unavailable, and return the remaining requirements."""
+    for each in missing:
+        if each.depends_on in skipped:
+            skipped[each.name] = message("{name} is missing", name=each.depends_on)
+        elif each.optional and each.packages and apt.root_prefix() is None:
+            command = f"sudo apt-get install {' '.join(each.packages)}"
+            skipped[each.name] = message("root is needed: {command}", command=command)
+    return [each for each in missing if each.name not in skipped]
 
 
 def _skip_reason(requirement: Requirement, skipped: Mapping[str, Message]) -> Message:
@@ -58,8 +116,6 @@ def _skip_reason(requirement: Requirement, skipped: Mapping[str, Message]) -> Me
         return requirement.unavailable_reason()
     if tools.find_program("apt-get") is None:
         return message("this system has no apt")
-    if apt.root_prefix() is None:  # neither root nor able to use sudo
-        return message("root is needed to install {packages}", packages=" ".join(requirement.packages))
     # Without package lists the version is unknown until apt has been updated.
     return _too_old_reason(requirement) if apt.has_package_lists() else NO_MESSAGE
 
@@ -80,9 +136,9 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
     if not missing:
         return
     mandatory = [each for each in missing if not each.optional]
-    sudo_prefix = _require_root_prefix(missing)  # empty for root, else sudo
+    sudo_prefix = apt.require_root_prefix(_list_packages(missing))  # empty for root, else sudo
     apt.update(sudo_prefix)
-    backported = [each for each in mandatory if _too_old_reason(each)]  # these come from Debian's backports
+    backported = [each for each in mandatory if _needs_backports(each)]
     ordinary_packages = _list_packages(each for each in mandatory if each not in backported)
     if ordinary_packages:
         apt.install(ordinary_packages, sudo_prefix)
@@ -102,18 +158,6 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
                 setup=suggest_command("setup"),
             )
             raise UserMustAct(problem)
-
-
-def _require_root_prefix(missing: Sequence[Requirement]) -> tuple[str, ...]:
-    """Return the prefix that runs apt as root. If there is none, raise UserMustAct with a command for the user."""
-    backported = [each for each in missing if not each.optional and apt.has_package_lists() and _too_old_reason(each)]
-    ordinary_packages = _list_packages(each for each in missing if each not in backported)
-    # Backports need their own command. It is suggested once the ordinary packages are installed, on the next setup.
-    if backported and not ordinary_packages and apt.root_prefix() is None:
-        with _explaining_missing_backports(backported[0]):
-            command = backports.manual_install_command(backported[0].packages)  # plain apt's version is too old
-        raise apt.root_needed_error(command)
-    return apt.require_root_prefix(ordinary_packages or _list_packages(backported))  # its error names these packages
 
 
 def _list_packages(required: Iterable[Requirement]) -> list[str]:

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host import tools
 from swarmdrill._internal.host.libvirt import URI, list_running_domains, query_libvirt
-from swarmdrill._internal.host.setup import service, steps
+from swarmdrill._internal.host.setup import apt, service, steps, sudo
 from swarmdrill._internal.host.setup.daemon import Daemon
 
 STATE_SUBDIRECTORY = "hypervisor"
@@ -20,8 +20,8 @@ VIRTLOGD_SOCKET = Path("/run/libvirt/virtlogd-sock")
 KVM_DEVICE = Path("/dev/kvm")
 _STOP_SECONDS = 60
 _JOIN_GROUP_ADVICE = message(
-    "this user cannot access libvirt: join the libvirt group, then run `{setup}` again:\n  sudo usermod"
-    ' -aG libvirt "$USER" && newgrp libvirt',
+    "this user cannot access libvirt: join the libvirt group, log in again, then run `{setup}`:\n"
+    '  sudo usermod -aG libvirt "$USER"',
     setup=suggest_command("setup", "libvirt"),
 )
 
@@ -33,17 +33,26 @@ def start(daemons: Sequence[Daemon] | None = None) -> None:
     nothing running.
     """
     answer = query_libvirt()
-    if answer.is_access_denied:
-        raise steps.UserMustAct(_JOIN_GROUP_ADVICE)
-    if not answer.error:
-        return
-    service.start(message("libvirt"), _systemd_units(), lambda: _launch(_daemons_or_default(daemons)))
-    answer = query_libvirt()
+    if answer.error and not answer.is_access_denied:
+        service.start(message("libvirt"), _systemd_units(), lambda: _launch(_daemons_or_default(daemons)))
+        answer = query_libvirt()
+    if answer.is_access_denied and not sudo.has_group("libvirt") and (sudo_prefix := apt.root_prefix()):
+        sudo.join_group("libvirt").apply(sudo_prefix)
+        answer = query_libvirt()  # where polkit decides, a new login may not be needed
     if answer.is_access_denied:
         raise steps.UserMustAct(_JOIN_GROUP_ADVICE)
     if answer.error:
         text = message("virsh --connect {uri} uri\n  libvirt was started, but: {error}", uri=URI, error=answer.error)
         raise steps.StepFailed(text)
+
+
+def list_root_changes() -> list[sudo.RootChange]:
+    """Return what `start` will have to do as root, once libvirt is installed."""
+    access = [] if sudo.has_group("libvirt") else [sudo.join_group("libvirt")]
+    if query_libvirt().is_access_denied:
+        return access
+    units = _systemd_units() if tools.find_program("virtqemud") else ("virtlogd", "libvirtd")  # as apt will install
+    return [service.start_change(message("libvirt"), units), *access]
 
 
 def started_by_us(daemons: Sequence[Daemon] | None = None) -> bool:

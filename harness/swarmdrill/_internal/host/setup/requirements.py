@@ -20,16 +20,18 @@ from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host import acceleration, client, engine, inotify, kernel, libvirt, qemu, support, tools
 from swarmdrill._internal.host.host import AUTO, this_host
 from swarmdrill._internal.host.setup import allure_install, apt, engine as setup_engine, environment, steps
-from swarmdrill._internal.host.setup.libvirt import start as start_libvirt
+from swarmdrill._internal.host.setup.libvirt import list_root_changes as list_libvirt_changes, start as start_libvirt
 from swarmdrill._internal.host.setup.steps import UserMustAct
+from swarmdrill._internal.host.setup.sudo import RootChange
 from swarmdrill._internal.host.tools import ToolStatus, Version
 from swarmdrill._internal.host.virtualbox import check_boot_loader_tools, check_virtualbox
 
-# Minimum versions. The Vagrantfile was tested from Vagrant 2.3 on. Allure 3.18's dependencies require Node.js 20.19.
+# Minimum versions. The Vagrantfile was tested from Vagrant 2.3 on.
 MINIMUM_VAGRANT = (2, 3)
-MINIMUM_NODEJS = (20, 19)
+MINIMUM_NODEJS = (18, 19)  # Allure 3.18's dependencies declare 20.19, but it works on Debian 12's 18.20
 MINIMUM_VAGRANT_LIBVIRT = (0, 11)  # the oldest version tested
 MINIMUM_MKE2FS = (1, 43)  # the first version with -d, which populates a file system (e2fsprogs' release notes)
+_VENV_PACKAGE = f"python3.{sys.version_info.minor}-venv|python3-venv"  # this Python may not be the default one
 _PACKAGES_FOR_NON_ROOT = ("uidmap",) if os.geteuid() != 0 else ()  # mmdebstrap then needs its newuidmap
 
 
@@ -44,6 +46,9 @@ class Requirement:
         minimum_version: applies to the first package. If apt offers an older one, a mandatory requirement comes from
             backports. `minimum_reason` tells the user why that version is needed.
         unavailable_reason: returns why this host can never meet it; empty if it can.
+        upstream: the page that explains how to install it, on systems that do not package `minimum_version`.
+        root_changes: returns what `custom_installer` will do as root.
+        is_runtime: it is a state of the running system, so it cannot be installed into an image.
     """
 
     name: str
@@ -56,6 +61,9 @@ class Requirement:
     minimum_version: Version = ()
     minimum_reason: str = ""
     unavailable_reason: Callable[[], Message] = lambda: NO_MESSAGE
+    upstream: str = ""
+    root_changes: Callable[[], Sequence[RootChange]] = tuple
+    is_runtime: bool = False
 
 
 def _check_python() -> ToolStatus:
@@ -135,8 +143,15 @@ def _program_requirement(name: str, purpose: Message, package: str, program: str
 
 # In installation order. All Debian packages are installed before any `custom_installer` runs.
 _COMMON_REQUIREMENTS: tuple[Requirement, ...] = (
-    Requirement("Python", message("runs the harness"), _check_python, ("python3-venv",)),
-    _program_requirement("Vagrant", message("boots the machines"), "vagrant", "vagrant", minimum=MINIMUM_VAGRANT),
+    Requirement("Python", message("runs the harness"), _check_python, (_VENV_PACKAGE,)),
+    Requirement(
+        "Vagrant",
+        message("boots the machines"),
+        lambda: tools.check_program("vagrant", minimum=MINIMUM_VAGRANT),
+        ("vagrant",),
+        minimum_version=MINIMUM_VAGRANT,
+        upstream="https://developer.hashicorp.com/vagrant/install",
+    ),
     Requirement(
         "Docker client", message("sends commands to Docker"), client.check_any_client, ("docker-cli|docker.io",)
     ),
@@ -207,8 +222,16 @@ def load_kernel_module(module: str) -> None:
 def _module_requirement(name: str, purpose: Message, *, optional: bool = False) -> Requirement:
     check = partial(kernel.check_module, name)
     load = partial(load_kernel_module, name)
+    change = RootChange(message("load the kernel module {module}", module=name), [("modprobe", name)])
     return Requirement(
-        name, purpose, check, custom_installer=load, optional=optional, unavailable_reason=kernel.module_support_problem
+        name,
+        purpose,
+        check,
+        custom_installer=load,
+        optional=optional,
+        unavailable_reason=kernel.module_support_problem,
+        root_changes=lambda: [change],
+        is_runtime=True,
     )
 
 
@@ -232,12 +255,16 @@ def _docker_requirements(docker_host: str) -> tuple[Requirement, ...]:
             inotify.check_inotify_limit,
             custom_installer=setup_engine.raise_inotify_limit,
             optional=True,
+            root_changes=lambda: [setup_engine.inotify_change()],
+            is_runtime=True,
         ),
         Requirement(
             "Docker Engine",
             message("runs container nodes"),
             lambda: engine.check_engine_version(this_host(docker_host)),
             custom_installer=lambda: setup_engine.start(this_host(docker_host)),
+            root_changes=lambda: setup_engine.list_root_changes(this_host(docker_host)),
+            is_runtime=True,
         ),
     )
 
@@ -280,9 +307,15 @@ def _libvirt_requirements() -> tuple[Requirement, ...]:
             message("connects virtual machines"),
             libvirt.check_tun_device,
             custom_installer=_raise_missing_tun,  # setup cannot create it, so this only tells the user
+            is_runtime=True,
         ),
         Requirement(
-            "libvirt", message("manages virtual machines"), libvirt.check_libvirt, custom_installer=start_libvirt
+            "libvirt",
+            message("manages virtual machines"),
+            libvirt.check_libvirt,
+            custom_installer=start_libvirt,
+            root_changes=list_libvirt_changes,
+            is_runtime=True,
         ),
     )
 
@@ -334,6 +367,11 @@ def list_requirements(provider: str, docker_host: str = AUTO) -> tuple[Requireme
     for_checkout = (replace(_BUBBLEWRAP, optional=True),) if locations.CHECKOUT else ()
     for_provider = list_for_provider(docker_host) if list_for_provider else ()
     return (*common, *for_checkout, *for_provider)
+
+
+def select_for_image(required: Sequence[Requirement]) -> list[Requirement]:
+    """Return the requirements that an image can hold. None is optional, so that an incomplete image fails to build."""
+    return [replace(each, optional=False) for each in required if not each.is_runtime]
 
 
 def check_requirements(required: Sequence[Requirement]) -> Mapping[str, ToolStatus]:

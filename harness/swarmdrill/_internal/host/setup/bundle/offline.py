@@ -14,6 +14,7 @@ from swarmdrill._internal.host.setup import allure_install, apt, requirements, s
 from swarmdrill._internal.host.setup.bundle import contents
 from swarmdrill._internal.host.setup.bundle.contents import BundleIndex
 from swarmdrill._internal.host.setup.requirements import Requirement
+from swarmdrill._internal.host.setup.sudo import RootChange
 from swarmdrill._internal.host.tools import ToolStatus
 
 # Python and its environment already exist, no image is built (mmdebstrap), and no unit tests are run (bubblewrap).
@@ -40,7 +41,9 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
         is_bundled = is_same_system and bool(_bundled_packages(each, index))
         if each.packages and (is_bundled or not each.optional):  # installed from Debian packages
             # Clear `packages`, which setup would download with apt.
-            adapted.append(replace(each, packages=(), custom_installer=partial(_install_debs, file, index, each)))
+            install = partial(_install_debs, file, index, each)
+            changes = partial(_list_root_changes, each, index)
+            adapted.append(replace(each, packages=(), custom_installer=install, root_changes=changes))
         elif each.custom_installer is allure_install.install:
             has_allure = any(name.startswith(contents.ALLURE_DIRECTORY) for name in index.files)
             # Allure needs Node.js (`depends_on`), which comes earlier in the list unless it was omitted.
@@ -81,6 +84,11 @@ def _bundled_packages(requirement: Requirement, index: BundleIndex) -> Sequence[
             return ()
         names.append(bundled_alternatives[0])
     return names
+
+
+def _list_root_changes(requirement: Requirement, index: BundleIndex) -> list[RootChange]:
+    names = _bundled_packages(requirement, index) or [requirement.name]
+    return [RootChange(message("install {packages:,}", packages=names), commands=())]
 
 
 def _install_debs(file: Path, index: BundleIndex, requirement: Requirement) -> None:

@@ -16,6 +16,7 @@ from swarmdrill._internal.base.directories import contains_mount
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.programs import Process
+from swarmdrill._internal.lab.machines.build import mmdebstrap
 
 BUILD_SECONDS = 900
 LOCK_SECONDS = 4 * BUILD_SECONDS  # several builds may be queued ahead of this one
@@ -85,9 +86,10 @@ def run(command: Sequence[str]) -> None:
 
     Raises LabBroken with the command and the end of its output.
     """
+    adapted, variables = mmdebstrap.adapt_to_host(command)
     builder = programs.start_in_background(
-        ["setpriv", "--pdeathsig=KILL", *(_UNSHARE if _can_unshare() else ()), *command],
-        extra_env={"DEBIAN_FRONTEND": "noninteractive"},
+        ["setpriv", "--pdeathsig=KILL", *(_UNSHARE if _can_unshare() else ()), *adapted],
+        extra_env={"DEBIAN_FRONTEND": "noninteractive", **variables},
         descriptors=() if _build_lock.descriptor is None else (_build_lock.descriptor,),
     )
     _build_lock.builders.add(builder)

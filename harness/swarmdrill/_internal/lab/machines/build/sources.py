@@ -13,7 +13,7 @@ from swarmdrill._internal.base.directories import ensure_owned_directory
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import suggest_command
-from swarmdrill._internal.host import docker_mirror, tools
+from swarmdrill._internal.host import docker_mirror, pitfalls, tools
 from swarmdrill._internal.lab.machines.build import docker_repository, mirror_lists, releases, sandbox
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 
@@ -59,6 +59,8 @@ class Apt:
                 why = signature_errors[-1]
                 text = message("apt rejected the repository for Docker {name}: {why}", name=self.release.name, why=why)
                 raise UsageProblem(text) from None
+            if signature_errors and (old_keys := pitfalls.old_keyring_problem()):
+                raise UsageProblem(old_keys) from None
             raise
 
     def versions(self, package: str) -> list[str]:
