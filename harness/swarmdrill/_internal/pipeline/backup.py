@@ -25,6 +25,7 @@ from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
+from swarmdrill._internal.pipeline.execution.steps import show_failures
 from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.recovery import check_recovery, create_observer
 
@@ -73,6 +74,7 @@ def run_backup(
         began = time.time()
         step_runs = context.procedure.backup(context.roles)
         require_steps_unaffected_by_writer(step_runs)
+        show_failures(step_runs)
         journal.findings += backup_checks.check_steps(step_runs)
         ended = time.time()
     # Download before waiting for recovery, because tasks take some seconds to restart anyway.

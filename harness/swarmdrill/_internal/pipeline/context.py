@@ -1,7 +1,7 @@
 """Define the inputs of every stage: the request, the lab that runs it, and the deployed stacks."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.faults.names import Fault
@@ -17,10 +17,12 @@ from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline.accept_rules import accepted_fields
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
+from swarmdrill._internal.pipeline.data.kept_volumes import with_keep_paths
 from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.execution import servers
 from swarmdrill._internal.pipeline.execution.procedure import UserProcedure, create_procedure
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
+from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
 from swarmdrill._internal.pipeline.execution.steps import StepRunner
 from swarmdrill._internal.pipeline.execution.supplied_images import SuppliedImage
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
@@ -91,7 +93,10 @@ class DrillContext:
         cls, request: DrillRequest, cluster: Cluster, client: Machine, ignored_fields: Sequence[IgnoredField] = ()
     ) -> "DrillContext":
         """Create the context of a drill on these machines. `ignored_fields` adds to drill.yaml's `judge.accept`."""
+        if not all(each.startswith("/") for each in request.drill.drill.keep):
+            request = replace(request, drill=with_keep_paths(request.drill, request.stacks, cluster.managers[0]))
         drill, stacks = request.drill.drill, request.stacks
+        declared = DeclaredData(request.drill, stacks)
         directory = cluster.lab.directory
 
         def full_names(service: str) -> tuple[str, ...]:  # the names that Swarm may have for this service
@@ -103,10 +108,10 @@ class DrillContext:
             monitor.requests_per_second = _REQUESTS_PER_SECOND_WITHOUT_TARGETS
             monitor.interval_factor = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)  # scale: host slowness
             monitor.timeout_seconds *= monitor.interval_factor
-        step_runner = StepRunner(servers.step_variables(drill))
+        step_runner = ProcedureRunner(servers.step_variables(drill), declared.resolve_services)
         roles = CurrentRoles(MachineRoles.from_cluster(cluster, client))
         procedure = create_procedure(drill, request.python_procedure, step_runner)
-        data_tracker = DataTracker(DeclaredData(request.drill, stacks), directory / "manifests")
+        data_tracker = DataTracker(declared, directory / "manifests")
         all_ignored_fields = (*accepted_fields(drill, stacks), *ignored_fields)
         return cls(request, roles, step_runner, procedure, monitor, data_tracker, all_ignored_fields)
 

@@ -106,6 +106,7 @@ class StoredStep:
     status: int | None
     seconds: float
     name: RedactedText = ""
+    service: RedactedText = ""  # the service in whose task it ran
 
 
 @dataclass(frozen=True, config=_STRICT)

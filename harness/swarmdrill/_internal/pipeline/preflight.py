@@ -27,6 +27,7 @@ from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
 from swarmdrill._internal.pipeline.stacks import binds, checks, placement
+from swarmdrill._internal.pipeline.stacks.helper_images import add_named_images
 from swarmdrill._internal.pipeline.stacks.images import ImageSources, read_archived_volume_paths
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals, interpolated_nodes, load_stack
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack
@@ -80,14 +81,16 @@ def check_drill(
                 result.stacks[entry.name] = load_stack(drill, entry, environment)
     archived: dict[str, Sequence[str]] = {}  # the VOLUME paths of each image in the drill's archives
     are_archives_listed = True
-    for archive in filter(Path.exists, map(drill.resolve_path, spec.images)):
+    for archive in filter(Path.exists, drill.image_archives):
         with result.collect_problems():
             require_loadable([archive])
             listing = read_archived_volume_paths(archive)  # None if the archive cannot be listed
             archived.update(listing or {})
             are_archives_listed = are_archives_listed and listing is not None
     has_vips, why_no_vips = provider.can(SERVICE_VIPS)  # without virtual IPs, the lab has no ingress mesh either
-    image_sources = ImageSources(archived, provider.host, settings.registry, use_stand_ins, archived_volumes=archived)
+    image_sources = ImageSources(
+        archived, provider.host, settings.registry, use_stand_ins, archived_volumes=archived, named=drill.image_names
+    )
     lab = LabTraits(
         nodes=placement.lab_nodes(settings.managers, settings.workers, interpolated_nodes(spec, result.stacks)),
         image_sources=image_sources,
@@ -104,6 +107,7 @@ def check_drill(
         if not spec.has_setup_steps:  # such steps may add the labels, plugins and images that the services need
             _check_services_can_start(result, stack, lab, provider, are_archives_listed=are_archives_listed)
     result.problems += checks.find_port_conflicts(result.stacks)  # from here on, check the drill as a whole
+    result.problems += add_named_images(drill, result.stacks, image_sources)
     result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
     result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)
     result.problems += servers.find_server_errors(drill, result.stacks)

@@ -19,6 +19,7 @@ from swarmdrill._internal.pipeline.context import Deployment, Journal
 from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.disaster_impact import assess_state_impact, find_state_source
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles, wait_for_leader
+from swarmdrill._internal.pipeline.execution.steps import show_failures
 from swarmdrill._internal.pipeline.monitoring import probes
 from swarmdrill._internal.pipeline.monitoring.canary import CanaryObjects
 from swarmdrill._internal.pipeline.raft_starts import RaftStarts
@@ -97,6 +98,7 @@ def run_restore(
         journal.recovery_times.append(times)
         step_runs = context.procedure.restore(context.roles)
         require_steps_unaffected_by_writer(step_runs)
+        show_failures(step_runs)
         journal.findings += backup_checks.check_steps(step_runs)
     # 3. Check how the managers were started.
     log_positions = raft_starts.first_positions_with_log()  # by manager, at its first start with a Raft log

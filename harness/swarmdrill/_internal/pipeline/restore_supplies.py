@@ -28,6 +28,8 @@ def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
             context.request.drill, roles, replacements, stacks=context.request.stacks, excluded_paths=left_empty
         )
         assumptions += _replacement_assumptions(context, [each.name for each in replacements], left_empty)
+    elif volumes := sorted(context.request.drill.kept_volumes.values()):
+        assumptions.append(message("assumes that the disaster spares the backup in {volumes:,}", volumes=volumes))
     if roles.predecessors:  # some replacements have new names and addresses
         context.monitor.start_network_probes()
     return assumptions if context.drill.strict else [*_upload_backup(context), *assumptions]
@@ -55,7 +57,7 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
     machines_by_path = defaultdict[str, list[str]](list)
     for name, changed in sorted(roles.cluster.on_each(upload_and_list_changes, roles.all_machines).items()):
         for path in changed:
-            machines_by_path[path].append(old_names[name])
+            machines_by_path[context.request.drill.kept_volumes.get(path, path)].append(old_names[name])
     # Paths that were put back on the same machines share one sentence.
     paths_by_machines = defaultdict[tuple[str, ...], list[str]](list)
     for path, names in machines_by_path.items():

@@ -96,11 +96,12 @@ class JobRequirements:
 
     def _images_from_outside_the_lab(self, loaded: LoadedDrill) -> Iterator[str]:
         settings = derive_settings(loaded, argparse.Namespace(**vars(self._arguments) | batches.JOB_SETTINGS))
-        archived = {
-            name for each in loaded.drill.images for name in read_archived_volume_paths(loaded.resolve_path(each)) or ()
-        }
+        archived = {name for each in loaded.image_archives for name in read_archived_volume_paths(each) or ()}
         use_stand_ins = self._command == "certify" and (self._arguments.stand_in or loaded.drill.lab.stand_in)
-        sources = ImageSources(archived, this_host(), settings.registry, use_stand_ins)
+        sources = ImageSources(archived, this_host(), settings.registry, use_stand_ins, named=loaded.image_names)
+        for name in loaded.image_names:
+            if sources.source_of(name) in _SOURCES_OUTSIDE_THE_LAB:
+                yield canonical_image(name)
         for entry in loaded.drill.all_stacks:
             for service in load_stack(loaded, entry, process_environment()).services.values():
                 image = str(service.get("image") or "")

@@ -306,10 +306,11 @@ def _build_outcome(
             StoredStep(
                 phase=run.phase,
                 machine=run.machine,
-                line=run.step.run,
+                line=run.step.run or run.title,
                 status=run.result.exit_code,
                 seconds=round(run.ended_at - run.started_at, 2),
                 name=run.step.name or "",
+                service=run.service,
             )
             for run in context.step_runner.runs
         ),

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
-from swarmdrill._internal.pipeline.execution.steps import StepRun, title_of
+from swarmdrill._internal.pipeline.execution.steps import StepRun
 from swarmdrill._internal.pipeline.outcome import StepErrors
 
 MAX_STEPS = 4
@@ -19,7 +19,7 @@ def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> 
     runs_by_errors: dict[_ErrorKey, list[StepRun]] = {}
     for run in runs:
         if run.result.error_lines:
-            runs_by_errors.setdefault((run.phase, title_of(run.step), run.result.error_lines), []).append(run)
+            runs_by_errors.setdefault((run.phase, run.title, run.result.error_lines), []).append(run)
     affected_machines = {each.machine for each in without_warnings(findings)}
 
     def sort_key(key: _ErrorKey) -> tuple[bool, bool, bool]:

@@ -117,6 +117,10 @@ class Engine:
         resource = f"/services/{service['ID']}/update?version={service['Version']['Index']}"
         return self._request(f"service update {spec['Name']}", resource, lambda _: "", body=spec, why=why)
 
+    def create_service(self, spec: Document, *, why: Message = NO_MESSAGE) -> Reply:
+        """Create a service from a whole spec, which stays out of the trace."""
+        return self._request(f"service create {spec['Name']}", "/services/create", lambda _: "", body=spec, why=why)
+
     def create_config(
         self, name: str, content: bytes, *, labels: Mapping[str, str], why: Message = NO_MESSAGE
     ) -> Reply:

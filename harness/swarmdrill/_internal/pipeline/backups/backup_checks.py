@@ -15,7 +15,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.backups.transfer import BackupContents, MachineBackup, list_files
 from swarmdrill._internal.pipeline.execution.background import read_watcher_log
-from swarmdrill._internal.pipeline.execution.steps import StepRun, title_of
+from swarmdrill._internal.pipeline.execution.steps import StepRun
 
 # The smallest plausible backup of a manager: its keys and certificates alone are larger, even when compressed.
 MIN_STATE_BYTES = 1000
@@ -34,9 +34,9 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
     for run in runs:
         if run.succeeded:
             continue
-        line = title_of(run.step)
+        line = run.title
         output = run.result.output_tail.strip().splitlines()[-_OUTPUT_LINES:]
-        evidence = (f"$ {run.step.run.strip()}", *output)
+        evidence = (f"$ {run.step.run.strip() or line}", *output)
         status = run.result.exit_code  # None after a timeout or a lost connection
         if status is None or run.result.interruption:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)

@@ -119,11 +119,12 @@ def changed_paths(
 
 def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], excluded_paths: Sequence[str] = ()) -> None:
     """Replace a machine's files, except below `excluded_paths`, with its backup. Keeps owners, modes and times."""
-    # Remove each path, unless an excluded path is below it. A mount point cannot be removed, so it is emptied.
+    # Remove each path, unless an excluded path is below it. A directory is only emptied: a task may have mounted it.
     for path in paths:
         if not any(PurePosixPath(each).is_relative_to(path) for each in excluded_paths):
             quoted = shlex.quote(path)
-            machine.shell.quietly(f"rm -rf -- {quoted} 2>/dev/null || find {quoted} -mindepth 1 -delete")
+            empty = f"find {quoted} -mindepth 1 -delete"
+            machine.shell.quietly(f"if [ -d {quoted} ] && [ ! -L {quoted} ]; then {empty}; else rm -f -- {quoted}; fi")
     if backup.archive:
         unpack = "tar --extract --gzip --preserve-permissions --same-owner --file=- --directory=/"
         unpack += "".join(f" --anchored --no-wildcards --exclude={shlex.quote(f'.{each}')}" for each in excluded_paths)

@@ -93,10 +93,10 @@ def _run_each_step(
                 text = message("{service} has no running task", service=service)
                 raise declared.drill.file.error_at((*key_path, number), text)
             machines = task.machine
-            options = [f"--env={name}" for name in variables]
+            options = [f"--env={name}" for name in variables] + (["--tty"] if step.tty else [])
             command = shlex.join(["docker", "exec", "--interactive", *options, task.id, "sh", "-c", command])
         name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))  # such as `data.seed.0`
-        resolved_step = step.model_copy(update={"run": command, "on": machines, "name": name})
+        resolved_step = step.model_copy(update={"run": command, "on": machines, "name": name, "service": None})
         with trace.hiding_command_output():
             runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
         if not all(each.succeeded for each in runs):

@@ -53,6 +53,7 @@ class Mount:
     unsupported_reason: Message = NO_MESSAGE
     target: str = ""  # the path in the container
     read_only: bool = False
+    bound_path: str = ""  # the directory that a volume with `o: bind` stands for
 
 
 def anonymous_volume_name(service: str, target: str) -> str:
@@ -97,7 +98,9 @@ def _parse_mount(entry: Model, stack: str, service: str, compose: ComposeFile) -
     volume = section(deployed_stack, "volumes", source)
     prefixed = f"{stack}_{source}"
     name = str(volume.get("name") or (source if volume.get("external") else prefixed))
-    return make_mount("volume", name, aliases=(source, prefixed), unsupported_reason=why_volume_unsupported(volume))
+    bound_path = volume["driver_opts"]["device"] if is_bound_volume(volume) else ""
+    why = why_volume_unsupported(volume)
+    return make_mount("volume", name, aliases=(source, prefixed), unsupported_reason=why, bound_path=bound_path)
 
 
 class DeclaredData:
@@ -134,6 +137,17 @@ class DeclaredData:
                 names |= {self._mount_name_at(each, f"/{path}") for each in self.resolve_services(service)}
         return names
 
+    @property
+    def kept_volumes(self) -> set[str]:
+        """The volumes under `keep`, which hold the backup."""
+        entries = (each for each in self.drill.drill.keep if not each.startswith("/"))
+        return self.resolve_stores(*entries, *self.drill.kept_volumes.values())
+
+    @property
+    def excluded_stores(self) -> set[str]:
+        """The stores that hold no data to restore."""
+        return self.resolve_stores(*self.data.exclude) | self.kept_volumes
+
     def stores_for_query(self, query: Query) -> set[str]:
         """Return the stores that a query's `volume` names. Empty if it is unset: only a running lab can tell then."""
         if query.volume is None:
@@ -157,7 +171,7 @@ class DeclaredData:
 
     def problems(self) -> Iterator[Message]:
         """Yield an error, with its line in drill.yaml, for each invalid entry."""
-        for key_path, text in chain(self._store_problems(), self._service_problems()):
+        for key_path, text in chain(self._store_problems(), self._keep_problems(), self._service_problems()):
             yield self.drill.file.error_at(key_path, text).message
         drill = self.drill.drill
         has_volumes = any(each.kind == "volume" and not each.unsupported_reason for each in self.mounts)
@@ -182,7 +196,7 @@ class DeclaredData:
         for service in sorted(queried_services):
             mounts = self._mounts_by_service.get(service, ())
             checkable = [each for each in mounts if not each.read_only and not each.unsupported_reason]
-            if len(checkable) > 1:
+            if len([each for each in checkable if each.name not in self.kept_volumes]) > 1:
                 yield message("{service} has several mounts. Name the one that it reads in volume.", service=service)
         if self.drill.drill.strict and self.drill.drill.keep and disasters & _DISK_DISASTERS:
             yield message(
@@ -230,12 +244,40 @@ class DeclaredData:
             elif list_name != "exclude" and mount.name in excluded:
                 yield message("{name} is also under data.exclude. Remove one of the two.", name=entry)
 
+    def _keep_problems(self) -> Iterator[tuple[KeyPath, Message]]:
+        """Yield the key path and the error for each volume under `keep` that the lab cannot keep."""
+        listed = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
+        for number, entry in enumerate(self.drill.drill.keep):
+            if entry.startswith("/"):
+                continue
+            volumes = {each.name for each in self.mounts if each.aliases}
+            matches = self.resolve_stores(entry) & volumes
+            if not matches:
+                error = message(
+                    "{name} is neither an absolute path nor a volume that a service mounts. Volumes: {names:,}",
+                    name=entry,
+                    names=sorted(volumes) or [message("none")],
+                )
+            elif len(matches) > 1:
+                error = _no_unique_match_error(entry, matches, volumes)
+            elif matches & listed:
+                error = message("{name} is also under data. Keep only the path of the backup's directory.", name=entry)
+            elif self._mounts_by_name[min(matches)].unsupported_reason or "{{" in min(matches):
+                error = message(
+                    "The lab can keep only a local volume with a fixed name, which {name} is not.", name=entry
+                )
+            else:
+                continue
+            yield ("keep", number), error
+
     def _service_problems(self) -> Iterator[tuple[KeyPath, Message]]:
         """Yield the key path and the error for each entry whose `service` is unknown or ambiguous."""
         drill = self.drill.drill
         services: dict[KeyPath, str | None] = {}
         for key in ("seed", "change", "queries", "databases"):
             services |= {("data", key, number): each.service for number, each in enumerate(getattr(self.data, key))}
+        for key in ("backup", "restore"):
+            services |= {(key, number): each.service for number, each in enumerate(getattr(drill, key))}
         for name, steps in drill.custom_disasters.items():
             position = drill.disaster_names.index(CustomName(name))
             services |= {("disasters", position, "steps", number): each.service for number, each in enumerate(steps)}

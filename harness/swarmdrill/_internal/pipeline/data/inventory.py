@@ -137,7 +137,7 @@ def queried_stores(
     mount_by_store = {store: mount for store in stores if (mount := task.mount_of(store))}
     if query.volume is not None:  # the query names its store
         return [store for store in mount_by_store if matches_any_name(store, declared.stores_for_query(query))]
-    excluded = declared.resolve_stores(*declared.data.exclude)
+    excluded = declared.excluded_stores
     candidates: dict[Store, PurePosixPath] = {}  # each store's path in the container
     for store, mount in mount_by_store.items():
         is_unsupported_bind = store.kind == "bind" and store.unsupported
@@ -155,7 +155,7 @@ def _add_policies(
     """Give each store the first policy that applies: `files`, `query`, `excluded`, or else that of its parent mount."""
     data = declared.data
     file_checked_names = declared.resolve_stores(*data.volumes, *data.binds)
-    excluded = declared.resolve_stores(*data.exclude)
+    excluded = declared.excluded_stores
     queried_names = {name for query in data.queries for name in declared.stores_for_query(query)}
     # A query also covers a store that it does not name, if that is its task's only candidate.
     implicitly_queried = set()

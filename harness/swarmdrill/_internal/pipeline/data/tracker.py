@@ -183,8 +183,9 @@ class DataTracker:
         return commands.try_change_after_restore(self._declared, roles, next_backup_number)
 
     def wipe(self, cluster: Cluster) -> None:
-        """Empty every local volume, and the bind mounts listed under `data:`. Raises LabBroken."""
-        supported_stores = (each for each in self.baseline.stores if not each.unsupported)
+        """Empty every local volume that is not under `keep`, and the bind mounts under `data:`. Raises LabBroken."""
+        kept = self._declared.kept_volumes
+        supported_stores = (each for each in self.baseline.stores if not each.unsupported and each.name not in kept)
         stores = [each for each in supported_stores if each.kind == "volume" or each.is_listed]
         with trace.hiding_command_output():
             not_wiped = cluster.on_each(lambda each: self._scanner.wipe(each, stores, cluster.clock), cluster.machines)
@@ -262,6 +263,7 @@ class DataTracker:
 
         def may_have_kept_it(store: Store) -> bool:
             holds_backups = any(PurePosixPath(store.path).is_relative_to(path) for path in keep)
+            holds_backups |= store.name in self._declared.kept_volumes
             holds_no_data = store.kind == "bind" and (store.name not in writable or bool(store.unsupported))
             is_wiped = any(name == store.name for name, _ in self._wiped_places)
             is_destroyed = bool(data.destroyed_copies(store)) and store.name not in (data.survived or {})

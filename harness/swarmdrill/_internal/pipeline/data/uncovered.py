@@ -73,7 +73,7 @@ class UncoveredData:
 def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredData:
     """Compare the stacks' mounts and their images' volumes with `data:`. System paths and sockets are left out."""
     mounts = [*declared.mounts, *_image_volumes(declared, images)]
-    excluded = declared.resolve_stores(*declared.data.exclude)
+    excluded = declared.excluded_stores
     covered = _covered_names(declared, mounts, excluded)
     handled = covered | excluded | _volumes_at_system_paths(declared)  # the names that need no warning
     nested = _find_nested_anonymous_volumes(mounts, covered, excluded)  # these get a more specific warning

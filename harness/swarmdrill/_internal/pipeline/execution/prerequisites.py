@@ -149,7 +149,7 @@ def load_images_and_volumes(
     # The archive is None if the host could not export the image. Skip it: the nodes pull that image themselves.
     image_by_archive = {file: image for image, file in archive_by_image.items() if file}
     # Add the user's own archives. Their image names are unknown (""), so `load` simply loads them on every node.
-    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}
+    image_by_archive |= dict.fromkeys(drill.image_archives, "")
     why = message("load the stack's images")
     # A stand-in is a service that runs the lab's built-in image in place of its own.
     has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())

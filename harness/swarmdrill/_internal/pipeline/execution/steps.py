@@ -3,7 +3,7 @@
 import re
 import shlex
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -31,6 +31,7 @@ _MISSING_TOOL = message(
     "A replacement machine lacks a command or unit. "
     "Install it with `provision` or `lab.packages`: `prepare` does not run there."
 )
+_Executor = Callable[[Machine, Mapping[str, str]], "CommandExit"]  # runs a step with these variables
 _SECRET_NAME = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)  # variables to redact, even in `set -x` output
 
 
@@ -44,6 +45,12 @@ class StepRun:
     result: "CommandExit"
     started_at: float
     ended_at: float
+    service: str = ""  # the full name of the service in whose task it ran
+
+    @property
+    def title(self) -> str:
+        """What findings call the step: its title, after its service if it ran a command there."""
+        return f"{self.service}: {title_of(self.step)}" if self.service and self.step.run else title_of(self.step)
 
     @property
     def succeeded(self) -> bool:
@@ -68,39 +75,61 @@ class StepRunner:
         first_new_index = len(self.runs)
         failed_machines: set[str] = set()
         for step in steps:
-            targets = roles.machines_for(step.on)
-            machines = [machine for machine in targets if machine.name not in failed_machines]
-            if only_machines is not None:
-                machines = [machine for machine in machines if machine in only_machines]
-            elif not machines:
-                self.add_remark(_why_skipped(step, targets))
-            if not machines:
-                continue
-            with trace.phase("{machines:,}: {line}", machines=machines, line=title_of(step)):
-                runs = self._run_step(phase, step, machines, roles)
-                failed_runs = [each for each in runs if not each.succeeded and not step.allow_failure]
-                for each in failed_runs:
-                    why = each.result.interruption or message("exit {status}", status=str(each.result.exit_code))
-                    trace.fail_step(message("{machine}: {line}", machine=each.machine, line=why))
+            runs = self._run_where_possible(phase, step, roles, failed_machines, only_machines)
             self.runs += runs
-            if any(each.machine in roles.replacement_names and _lacks_a_tool(each.result) for each in runs):
+            if not step.service and any(
+                each.machine in roles.replacement_names and _lacks_a_tool(each.result) for each in runs
+            ):
                 self.add_remark(_MISSING_TOOL)
-            failed_machines |= {each.machine for each in failed_runs}
+            failed_machines |= {each.machine for each in runs if not each.succeeded and not step.allow_failure}
         return tuple(self.runs[first_new_index:])
 
     def add_remark(self, remark: Message) -> None:
         trace.observe(message("note on the procedure"), remark)
         self.remarks.append(remark)
 
-    def _run_step(self, phase: str, step: Step, machines: Sequence[Machine], roles: MachineRoles) -> list[StepRun]:
+    def _run_where_possible(
+        self, phase: str, step: Step, roles: MachineRoles, failed: Collection[str], only: Sequence[Machine] | None
+    ) -> list[StepRun]:
+        """Run a step on its machines, except those that have `failed` or are not among `only`."""
+        targets = roles.machines_for(step.on)
+        machines = [machine for machine in targets if machine.name not in failed]
+        if only is not None:
+            machines = [machine for machine in machines if machine in only]
+        elif not machines:
+            self._note_skipped(step, targets)
+        if not machines:
+            return []
+        label = f"# {title_of(step)}" if self._hide_commands else ""
+
+        def execute(machine: Machine, variables: Mapping[str, str]) -> CommandExit:
+            line = in_terminal(step.run) if step.tty else step.run
+            return run_shell_line(machine, line, variables, timeout=step.timeout, stdin=step.stdin, label=label)
+
+        with trace.phase("{machines:,}: {line}", machines=machines, line=title_of(step)):
+            runs = self._run_step(phase, step, machines, roles, execute)
+            show_failures(runs)
+        return runs
+
+    def _note_skipped(self, step: Step, targets: Sequence[Machine]) -> None:
+        self.add_remark(_why_skipped(step, targets))
+
+    def _run_step(
+        self, phase: str, step: Step, machines: Sequence[Machine], roles: MachineRoles, execute: _Executor
+    ) -> list[StepRun]:
+        def run_on_machine(leader: str, machine: Machine) -> StepRun:
+            started_at = time.time()
+            result = execute(machine, {**self._variables, **roles.step_environment(machine, leader)})
+            return StepRun(phase, machine.name, step, result, started_at, ended_at=time.time())
+
         if step.order == "together":
-            run = partial(self._run_on_machine, phase, step, roles, current_leader(roles.cluster))
+            run = partial(run_on_machine, current_leader(roles.cluster))
             return list(roles.cluster.on_each(run, machines).values())
         runs = []
         for number, machine in enumerate(machines):
             if number > 0 and step.order == "rolling":
                 self._wait_ready(roles, machine)
-            runs.append(self._run_on_machine(phase, step, roles, current_leader(roles.cluster), machine))
+            runs.append(run_on_machine(current_leader(roles.cluster), machine))
         return runs
 
     def _wait_ready(self, roles: MachineRoles, machine: Machine) -> None:
@@ -112,12 +141,19 @@ class StepRunner:
                 message("continuing with {machine} although not all nodes are ready: {why}", machine=machine, why=why)
             )
 
-    def _run_on_machine(self, phase: str, step: Step, roles: MachineRoles, leader: str, machine: Machine) -> StepRun:
-        environment = {**self._variables, **roles.step_environment(machine, leader)}
-        started_at = time.time()
-        label = f"# {title_of(step)}" if self._hide_commands else ""
-        result = run_shell_line(machine, step.run, environment, timeout=step.timeout, stdin=step.stdin, label=label)
-        return StepRun(phase, machine.name, step, result, started_at, ended_at=time.time())
+
+def show_failures(runs: Sequence[StepRun]) -> None:
+    """Mark the current line of the progress as failed if one of these steps has failed."""
+    for each in runs:
+        if not each.succeeded and not each.step.allow_failure:
+            why = each.result.interruption or message("exit {status}", status=str(each.result.exit_code))
+            trace.fail_step(message("{machine}: {line}", machine=each.machine, line=why))
+
+
+def in_terminal(line: str) -> str:
+    """Return a command that runs `line` in a terminal. Its input is not echoed, and no pager waits for a key."""
+    command = shlex.quote(f"stty rows 50 cols 200 -onlcr; {line}")
+    return f"TERM=xterm PAGER=cat SHELL=/bin/bash script --quiet --return --echo never --command {command} /dev/null"
 
 
 @dataclass(frozen=True)
@@ -194,7 +230,7 @@ def _lacks_a_tool(result: CommandExit) -> bool:
 
 def title_of(step: Step) -> str:
     """Return what progress and reports call a step: its name on one line, or else its first command."""
-    return " ".join((step.name or "").split()) or first_command(step.run)
+    return " ".join((step.name or "").split()) or first_command(step.run or f"start {step.service}")
 
 
 def first_command(line: str) -> str:

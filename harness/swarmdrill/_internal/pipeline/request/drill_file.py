@@ -6,7 +6,7 @@ A drill deploys the stacks, takes two backups, causes a disaster, and runs the r
 
 import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from functools import reduce
 from ipaddress import IPv4Address, IPv4Network
@@ -56,8 +56,12 @@ _Header = Annotated[
     str, Field(pattern=r"^[A-Za-z0-9_-]+$"), with_pattern_description("a header name of letters, digits, - and _")
 ]
 _KeptPath = Annotated[
-    str, Field(pattern="^/.*[^/.]"), with_pattern_description("an absolute path below /, such as /srv/backup")
+    str,
+    Field(pattern="^(/.*[^/.]|[A-Za-z0-9$][A-Za-z0-9_.${}-]*$)"),
+    with_pattern_description("an absolute path below /, such as /srv/backup, or the name of a volume"),
 ]
+_IMAGE_NAME = re.compile(r"[a-z0-9][a-z0-9._:/-]*(:\w[\w.-]*)?(@sha256:[0-9a-f]{64})?")
+_ARCHIVE_SUFFIXES = (".tar", ".tgz", ".gz", ".bz2", ".xz", ".zst")
 
 
 class Disaster(StrEnum):
@@ -250,9 +254,9 @@ class Login(_Section):
 
 
 class Step(_Section):
-    """A shell command, run as root in /opt/procedure."""
+    """A shell command, run as root in /opt/procedure or in a service's task."""
 
-    run: str = Field(min_length=1)
+    run: str = Field(default="", min_length=1)
     on: fields.Where = fields.On.MANAGERS.value
     order: Literal["together", "one-by-one", "rolling"] = "together"
     timeout: fields.Seconds = 300.0
@@ -260,6 +264,20 @@ class Step(_Section):
     allow_failure: bool = False
     name: str | None = Field(default=None, min_length=1)
     """Shown in progress and reports instead of the command."""
+    service: str | None = None
+    """Run a backup or restore step in this service. Without `run`, start the service and wait for its exit status."""
+    tty: bool = False
+    """Give the command a terminal, as `docker exec -it` needs."""
+
+    @model_validator(mode="after")
+    def _validate_combination(self) -> "Step":
+        if self.service is not None and "on" in self.model_fields_set:
+            raise ValueError("set service or on, not both")
+        if not self.run and self.service is None:
+            raise ValueError("run is missing")
+        if not self.run and (self.stdin or self.tty or self.order != "together"):
+            raise ValueError("stdin, tty and order need run")
+        return self
 
 
 class Probe(_Section):
@@ -321,14 +339,9 @@ class Probe(_Section):
 class DataStep(Step):
     """A step that writes test data, on nodes or in a container."""
 
+    run: str = Field(min_length=1)
     service: str | None = None
     """Run it with `sh` in one container of this service."""
-
-    @model_validator(mode="after")
-    def _rejects_service_with_on(self) -> "DataStep":
-        if self.service is not None and "on" in self.model_fields_set:
-            raise ValueError("set service or on, not both")
-        return self
 
 
 class Query(_Section):
@@ -454,7 +467,7 @@ class Drill(_Section):
     lab: LabSection = LabSection()
     client: ClientSection = ClientSection()
     servers: Servers = Servers()
-    images: list[str] = []  # paths of image archives (`docker save`) to load on the nodes
+    images: list[str] = []  # names of images, or paths of archives (`docker save`), to load on the nodes
     logins: list[Login] = []
     carry: list[str] = []  # files and directories, such as scripts, to copy to /opt/procedure on the machines
     variables: _Variables = {}
@@ -466,7 +479,7 @@ class Drill(_Section):
     """A Python class instead of the steps `backup` and `restore`: `file.py:Class`, or its name among the entry points
     `swarmdrill.procedures`."""
     backup: list[Step] = []
-    # The paths that the backup writes to. Unless `strict` is set, the lab puts them back after a disaster.
+    # The paths and volumes that the backup writes to. Unless `strict` is set, the lab puts them back after a disaster.
     keep: list[_KeptPath] = []
     restore: list[Step] = []
     disasters: list[Annotated[Disaster | OneStepDisaster | CustomDisaster, WrapValidator(_parse_disaster)]] = Field(
@@ -492,6 +505,13 @@ class Drill(_Section):
         if isinstance(data, dict):
             return {key: each for key, each in data.items() if not str(key).startswith("x-")}
         return data
+
+    @field_validator("provision", "prepare")
+    @classmethod
+    def _runs_outside_services(cls, steps: list[Step]) -> list[Step]:
+        if any(step.service is not None for step in steps):
+            raise ValueError("these steps run before any service exists; move a step with service to data.seed")
+        return steps
 
     @model_validator(mode="after")
     def _has_stacks(self) -> "Drill":
@@ -558,9 +578,23 @@ class Drill(_Section):
 class LoadedDrill:
     """A drill with its source file, so that errors can name a line."""
 
-    def __init__(self, file: YamlFile, drill: Drill) -> None:
+    def __init__(self, file: YamlFile, drill: Drill, kept_volumes: Mapping[str, str] | None = None) -> None:
         self.file, self.drill = file, drill
         self.directory = file.path.parent
+        self.kept_volumes = kept_volumes or {}  # by the path that has replaced each under `keep`
+
+    @property
+    def image_names(self) -> list[str]:
+        """The entries of `images` that name an image. A file takes precedence."""
+        names = (each for each in self.drill.images if _IMAGE_NAME.fullmatch(each))
+        return [
+            each for each in names if not each.endswith(_ARCHIVE_SUFFIXES) and not self.resolve_path(each).is_file()
+        ]
+
+    @property
+    def image_archives(self) -> list[Path]:
+        names = self.image_names
+        return [self.resolve_path(each) for each in self.drill.images if each not in names]
 
     def resolve_path(self, relative_path: str) -> Path:
         return self.directory / relative_path
@@ -585,7 +619,8 @@ class LoadedDrill:
                 yield ("stacks", number, "overrides", index), override
         for key, paths in (("images", drill.images), ("carry", drill.carry)):
             for index, path in enumerate(paths):
-                yield (key, index), path
+                if key == "carry" or path not in self.image_names:
+                    yield (key, index), path
 
 
 def read_drill(path: Path, *, check_files: bool = True) -> LoadedDrill:

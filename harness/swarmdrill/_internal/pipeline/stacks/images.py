@@ -45,11 +45,12 @@ class ImageSources:
     allows_pulls: bool = False  # whether the nodes may pull from a registry
     use_stand_ins: bool = False  # whether a stub server replaces each image that is in no archive
     archived_volumes: Mapping[str, Sequence[str]] = field(default_factory=dict)  # the archived images' VOLUME paths
+    named: Collection[str] = ()  # the images that the drill lists by name, which no stub replaces
 
     def source_of(self, image: str) -> Source:
         if any(name in self.archived_names for name in _possible_names(image)):
             return Source.ARCHIVE
-        if self.use_stand_ins:
+        if self.use_stand_ins and canonical_image(image) not in map(canonical_image, self.named):
             return Source.STAND_IN
         if is_lab_registry(registry_of(image)):
             return Source.LAB

@@ -298,7 +298,7 @@ def digest_input_files(
     `procedure_modules` maps the name of a Python procedure's module to its file. Secret and env files are left out (see
     `digest_private_files`), because a password can be guessed from its digest.
     """
-    paths = [drill.file.path, *(drill.resolve_path(each) for each in (*drill.drill.carry, *drill.drill.images))]
+    paths = [drill.file.path, *map(drill.resolve_path, drill.drill.carry), *drill.image_archives]
     paths += [path for compose in stacks.values() for path in compose.referenced_files()]
     files = [file for path in paths for file in (sorted(path.rglob("*")) if path.is_dir() else [path])]
     private = {path.resolve() for compose in stacks.values() for path in compose.private_files()}

@@ -3,6 +3,7 @@
 import csv
 import io
 import shlex
+from dataclasses import replace
 from importlib.resources import files
 from pathlib import Path, PurePosixPath
 
@@ -15,6 +16,8 @@ from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.servers import s3
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.pipeline.data.declared import DeclaredData
+from swarmdrill._internal.pipeline.data.kept_volumes import keep_path
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 
 COPY_SECONDS = 86400
@@ -29,6 +32,7 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
     """Copy the backup to where the restore steps expect it. Raises LabBroken if that fails or the backup changes."""
     machines = {each.name: each for each in roles.all_machines}
     lab = roles.cluster.lab
+    declared = DeclaredData(request.drill, request.stacks)
     sftp = request.drill.drill.servers.sftp  # the settings of the lab's SFTP server, if it has one
     with trace.phase("copy the backup into the lab"):
         for part in request.parts:  # each is a file or directory of the backup, with its destination
@@ -39,7 +43,10 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
                 _run_helper(lab, part, command, network=f"container:{container_name(lab, part.machine)}")
             else:
                 owner = sftp.user if sftp and part.kind == "sftp" else ""  # empty: keep the files' owners
-                _copy_files(lab, part, machines[part.machine], owner)
+                target = (
+                    keep_path(part.target, declared, roles.cluster.managers[0]) if part.kind == "keep" else part.target
+                )
+                _copy_files(lab, replace(part, target=target), machines[part.machine], owner)
     try:
         is_unchanged = measure_backup(*(each.source for each in request.parts)) == request.size
     except UsageProblem:  # a file has just been removed

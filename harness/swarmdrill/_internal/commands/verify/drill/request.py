@@ -20,6 +20,7 @@ from swarmdrill._internal.pipeline.preflight import Preflight, find_unknown_step
 from swarmdrill._internal.pipeline.request.compose_file import Adaptation, ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
+from swarmdrill._internal.pipeline.stacks.helper_images import add_named_images
 from swarmdrill._internal.pipeline.stacks.images import (
     ImageSources,
     Source,
@@ -89,7 +90,7 @@ def load_checked_stacks(
         text = message("A Python procedure runs on this host, outside the lab's isolation. Write the restore as steps.")
         raise drill.file.error_at(("procedure",), text)
     drill.require_files()
-    archives = [*map(drill.resolve_path, spec.images)]
+    archives = drill.image_archives
     require_loadable(archives)
     for entry in spec.all_stacks:
         with checks.collect_problems():
@@ -110,6 +111,8 @@ def load_checked_stacks(
         # The images of the drill's own registry are part of the backup, so the lab does not supply them.
         supplied = {service: image for service, image in images.items() if not spec.servers.hosts_image(image)}
         stack.adaptation = _plan_images(supplied, sources)
+    checks.problems += add_named_images(drill, checks.stacks, sources)
+    checks.raise_if_problems()
     return dict(checks.stacks)
 
 

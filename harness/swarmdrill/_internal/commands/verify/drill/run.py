@@ -40,7 +40,8 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_fo
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.execution import network, servers
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
-from swarmdrill._internal.pipeline.execution.steps import StepRun, StepRunner
+from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
+from swarmdrill._internal.pipeline.execution.steps import StepRun
 from swarmdrill._internal.pipeline.health import read_drill_health
 
 _TASK_LOG_LINES = 30
@@ -148,7 +149,8 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
 
 def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: list[Message]) -> Sequence[StepRun]:
     """Run the steps until one fails, which decides the verdict. Add the runner's remarks to `notes`."""
-    runner = StepRunner(servers.step_variables(request.drill.drill))
+    declared = DeclaredData(request.drill, request.stacks)
+    runner = ProcedureRunner(servers.step_variables(request.drill.drill), declared.resolve_services)
     for step in request.drill.drill.restore:
         step_runs = runner.run("restore", [step], roles)
         if not all(run.succeeded or step.allow_failure for run in step_runs):
@@ -202,14 +204,15 @@ def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: 
 def _list_not_checked(declared: DeclaredData, observation: Observation) -> Iterator[NotChecked]:
     yield NotChecked(message("Overlay traffic"), message("A backup does not record which network paths worked"))
     data = declared.data
-    listed_stores = declared.resolve_stores(*data.volumes, *data.binds, *data.exclude)  # volumes and bind mounts
+    listed_stores = declared.resolve_stores(*data.volumes, *data.binds) | declared.excluded_stores
     listed_or_queried = listed_stores.union(*map(declared.stores_for_query, data.queries))
     writable_stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
-    for service in {
-        name for each in data.databases if not each.sqlite for name in declared.resolve_services(each.service)
-    }:
+    writable_stores -= declared.excluded_stores
+    read_services = [each.service for each in data.databases if not each.sqlite]
+    read_services += [each.service for each in data.queries if each.volume is None]
+    for service in {name for each in read_services for name in declared.resolve_services(each)}:
         own_stores = writable_stores & {each.name for each in declared.mounts if each.service == service}
-        if len(own_stores) == 1:  # it must hold the database
+        if len(own_stores) == 1:  # it must hold the data that was read
             listed_or_queried |= own_stores
     if unlisted := sorted(writable_stores - listed_or_queried):
         yield NotChecked(message("{names:,}", names=unlisted), message("The drill does not list it under data"))
