@@ -43,7 +43,7 @@ def has_wheels(requirements: str, python: str, architecture: str, scratch: Path)
     file.write_text(requirements, encoding="utf-8")
     tags = ["manylinux2014", *(f"manylinux_2_{minor}" for minor in GLIBC_MINOR_VERSIONS)]
     command = [
-        *(sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", f"--dest={scratch}"),
+        *(sys.executable, "-m", "pip", "download", "-qq", "--disable-pip-version-check", f"--dest={scratch}"),
         *("--no-deps", "--require-hashes", "--only-binary=:all:", f"--requirement={file}"),
         f"--python-version={python}",
         *(f"--platform={tag}_{architecture}" for tag in tags),

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from hdrh.histogram import HdrHistogram
 
 from swarmdrill._internal.commands.upgrade import load
+from swarmdrill._internal.commands.upgrade.histogram import Histogram
 from swarmdrill._internal.pipeline.monitoring.monitor import Sample
 from swarmdrill._internal.pipeline.request.drill_file import Probe
 
@@ -76,7 +76,7 @@ class TestRequests:
         monitor.samples()["http://{node}/ on one"][0] = Sample(0, "", delay_seconds=2.0, duration_seconds=0.001)
         requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=1)
         assert requests.slow == pytest.approx(2.001, rel=0.001)  # the 99th percentile: 2 s of lag plus 1 ms
-        assert HdrHistogram.decode(requests.histogram).get_total_count() == 2  # the two successes
+        assert requests.histogram == Histogram([2.001, 0.002]).encode()  # the two successes
         assert requests.failures == {"http://{node}/": 1}
 
     def test_node_without_a_task_has_no_failed_requests(self) -> None:

@@ -40,7 +40,7 @@ class Histogram:
         next_bucket = 0
         for bucket, count in Counter(map(_bucket_of, self._values)).items():
             if empty_buckets := bucket - next_bucket:
-                counts += _encode_number(-empty_buckets if empty_buckets > 1 else 0)  # negative for a run of zeros
+                counts += _encode_number(-empty_buckets)  # negative for a run of zeros
             counts += _encode_number(count)
             next_bucket = bucket + 1
         index_offset, lowest_value, conversion_ratio = 0, 1, 1.0

@@ -1,12 +1,11 @@
 """Measure an upgrade's impact on HTTP requests and management calls. A "target" is one HTTP probe on one node."""
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import pairwise
 
-from hdrh.histogram import HdrHistogram  # type: ignore[import-untyped]
-
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.upgrade.histogram import Histogram
 from swarmdrill._internal.commands.upgrade.outcome import Requests
 from swarmdrill._internal.pipeline.monitoring import availability
 from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, Monitor, Sample, Samples, find_outages
@@ -16,9 +15,6 @@ _EMULATED_RATE_DIVISOR = 8.0  # 12 requests a second saturate three emulated man
 SILENCE_SECONDS = 5.0  # a target without a sample for this long is no longer being monitored
 RESOLUTION_SECONDS = availability.RESOLUTION_SECONDS
 MAX_LAG_SECONDS = 0.1  # measured times are unreliable if requests are sent further behind schedule
-_MICROSECONDS_PER_SECOND = 1_000_000  # histograms record microseconds
-_HISTOGRAM_MAX_SECONDS = 3600
-_SIGNIFICANT_DIGITS = 3
 
 
 def summarize_requests(
@@ -35,9 +31,9 @@ def summarize_requests(
     if not in_period:
         return Requests()
     failed_targets = [target for target, sample in in_period if not sample.passed]
-    lag = _histogram(each.delay_seconds for _, each in in_period)
+    lag = Histogram(each.delay_seconds for _, each in in_period)
     # Latency counts from the scheduled time. Otherwise it would hide a stall's late requests (coordinated omission).
-    latency = _histogram(each.delay_seconds + each.duration_seconds for _, each in in_period if each.passed)
+    latency = Histogram(each.delay_seconds + each.duration_seconds for _, each in in_period if each.passed)
     probes = [name for probe, name in monitor.probe_names.items() if probe.http]
     return Requests(
         sent=len(in_period),
@@ -48,7 +44,7 @@ def summarize_requests(
         slow=_percentile_seconds(latency, percentile=99),  # the latency of the slowest requests
         elsewhere=len([target for target in failed_targets if _node_of(target) not in upgraded_nodes]),
         failures=dict(Counter(map(_probe_of, failed_targets))),  # by probe
-        histogram=latency.encode().decode(),
+        histogram=latency.encode(),
         latest=max(each.delay_seconds for _, each in in_period),  # the greatest lag
         gap=max(_longest_gap_seconds(availability.samples_of(samples, name), since, until) for name in probes),
     )
@@ -96,15 +92,8 @@ def _expected_samples(samples: Samples, required_responses: Mapping[str, int]) -
             yield target, sample
 
 
-def _histogram(seconds: Iterable[float]) -> HdrHistogram:
-    histogram = HdrHistogram(1, _HISTOGRAM_MAX_SECONDS * _MICROSECONDS_PER_SECOND, _SIGNIFICANT_DIGITS)
-    for each in seconds:
-        histogram.record_value(round(min(each, _HISTOGRAM_MAX_SECONDS) * _MICROSECONDS_PER_SECOND))
-    return histogram
-
-
-def _percentile_seconds(histogram: HdrHistogram, percentile: float) -> float:
-    return round(float(histogram.get_value_at_percentile(percentile)) / _MICROSECONDS_PER_SECOND, 4)
+def _percentile_seconds(histogram: Histogram, percentile: float) -> float:
+    return round(histogram.percentile_seconds(percentile), 4)
 
 
 def _http_samples(monitor: Monitor) -> Samples:
