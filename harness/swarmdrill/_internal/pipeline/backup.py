@@ -28,6 +28,7 @@ from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 from swarmdrill._internal.pipeline.execution.steps import show_failures
 from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.recovery import check_recovery, create_observer
+from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 
 _STABLE_SECONDS = 2  # the time that tasks must stay up after a backup; the check after the restore takes longer
 
@@ -74,6 +75,7 @@ def run_backup(
         began = time.time()
         step_runs = context.procedure.backup(context.roles)
         require_steps_unaffected_by_writer(step_runs)
+        require_step_needs_met(context.step_runner.runs, context.declared)
         show_failures(step_runs)
         journal.findings += backup_checks.check_steps(step_runs)
         ended = time.time()

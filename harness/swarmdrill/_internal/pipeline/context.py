@@ -20,6 +20,7 @@ from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.kept_volumes import with_keep_paths
 from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.execution import servers
+from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener, shortened_fields
 from swarmdrill._internal.pipeline.execution.procedure import UserProcedure, create_procedure
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
@@ -87,6 +88,7 @@ class DrillContext:
     journal: Journal = field(default_factory=Journal)
     probe_service: ProbeService = field(default_factory=lambda: ProbeService(PROBE_SERVICE, PROBE_SERVICE))
     task_reader: TaskReader = field(default_factory=TaskReader)
+    interval_shortener: IntervalShortener = field(default_factory=IntervalShortener)
 
     @classmethod
     def create(
@@ -108,12 +110,24 @@ class DrillContext:
             monitor.requests_per_second = _REQUESTS_PER_SECOND_WITHOUT_TARGETS
             monitor.interval_factor = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)  # scale: host slowness
             monitor.timeout_seconds *= monitor.interval_factor
-        step_runner = ProcedureRunner(servers.step_variables(drill), declared.resolve_services)
+        all_ignored_fields = [*accepted_fields(drill, stacks), *ignored_fields]
+        shortener = IntervalShortener(
+            on_shortened=lambda name: all_ignored_fields.extend(shortened_fields(name)), follows_deployment=True
+        )
+        step_runner = ProcedureRunner(servers.step_variables(drill), declared.resolve_services, shortener)
         roles = CurrentRoles(MachineRoles.from_cluster(cluster, client))
         procedure = create_procedure(drill, request.python_procedure, step_runner)
         data_tracker = DataTracker(declared, directory / "manifests")
-        all_ignored_fields = (*accepted_fields(drill, stacks), *ignored_fields)
-        return cls(request, roles, step_runner, procedure, monitor, data_tracker, all_ignored_fields)
+        return cls(
+            request,
+            roles,
+            step_runner,
+            procedure,
+            monitor,
+            data_tracker,
+            all_ignored_fields,
+            interval_shortener=shortener,
+        )
 
     @property
     def roles(self) -> MachineRoles:
@@ -127,6 +141,10 @@ class DrillContext:
     @property
     def drill(self) -> Drill:
         return self.request.drill.drill
+
+    @property
+    def declared(self) -> DeclaredData:
+        return DeclaredData(self.request.drill, self.request.stacks)
 
     @property
     def requires_same_ids(self) -> bool:

@@ -174,6 +174,8 @@ class DrillOutcome:
     transcript: str = ""
     never_ran: Sequence[RedactedText] = ()
     databases: Sequence[DatabaseResult] = ()
+    substitutions: Sequence[RedactedText] = ()  # those that only the running lab showed to be necessary
+    has_unmet_need: bool = False  # `bad_request` is about an image or a terminal that a step lacks
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

@@ -26,6 +26,7 @@ from swarmdrill._internal.pipeline.request.doubtful_values import find_doubtful_
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
+from swarmdrill._internal.pipeline.service_step_checks import find_service_step_errors
 from swarmdrill._internal.pipeline.stacks import binds, checks, placement
 from swarmdrill._internal.pipeline.stacks.helper_images import add_named_images
 from swarmdrill._internal.pipeline.stacks.images import ImageSources, read_archived_volume_paths
@@ -113,7 +114,7 @@ def check_drill(
     result.problems += servers.find_server_errors(drill, result.stacks)
     if len(result.stacks) == len(spec.all_stacks):  # every stack was loaded
         declared = DeclaredData(drill, result.stacks)
-        result.problems += declared.problems()
+        result.problems += [*declared.problems(), *find_service_step_errors(declared)]
         result.warnings += [*declared.warnings(), *find_uncovered(declared, lab.image_sources).warnings()]
         why_no_mesh = "" if has_vips or host_mode_ports else why_no_vips
         result.problems += probe_counts.find_probe_errors(drill, result.stacks, no_mesh_reason=why_no_mesh)

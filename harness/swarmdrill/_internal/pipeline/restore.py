@@ -28,6 +28,7 @@ from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 from swarmdrill._internal.pipeline.restore_supplies import prepare_machines_for_restore
 from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
+from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 
 
 @dataclass(frozen=True)
@@ -98,6 +99,7 @@ def run_restore(
         journal.recovery_times.append(times)
         step_runs = context.procedure.restore(context.roles)
         require_steps_unaffected_by_writer(step_runs)
+        require_step_needs_met(context.step_runner.runs, context.declared)
         show_failures(step_runs)
         journal.findings += backup_checks.check_steps(step_runs)
     # 3. Check how the managers were started.

@@ -187,7 +187,8 @@ def _warn_of_old_parts(arguments: argparse.Namespace, parts: Sequence[layout.Bac
 def _warn_of_lab_differences(drill: LoadedDrill, identities: Mapping[str, Identity]) -> Iterator[Message]:
     if drill.drill.lab.allow or drill.drill.lab.network == "open":
         yield message("A real backup runs in a fully isolated lab, so lab.network and lab.allow are ignored.")
-    if unknown := [name for name, each in identities.items() if not each.address]:
+    unknown = [name for name, each in identities.items() if not each.address]
+    if unknown and drill.drill.judge.ids == "same":  # a new swarm works at any address
         yield message(
             "The backup does not show the production address of {machines:,}. Add it to lab.nodes.", machines=unknown
         )

@@ -210,9 +210,13 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     # A lab may find the drill invalid (`bad_request`). Believe it only if all do: one may just have been too slow.
     if job.results and all(each.bad_request for each in job.results):
         raise UsageProblem(quoted(job.results[0].bad_request))
+    _require_step_needs_met(job)
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
         return status
     inputs.require_unchanged()  # the certificate must name the files that were tested
+    in_labs = dict.fromkeys(
+        quoted(line) for each in job.results if isinstance(each, DrillOutcome) for line in each.substitutions
+    )
     certificate = build_certificate(
         drill,
         inputs.signed_digests,
@@ -223,7 +227,7 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
         repeat_command=batches.format_command_line(arguments.command_line),
         previous_digest=previous_digest,
         errors=job.errors,
-        substitutions=preflight.substitutions,
+        substitutions=[*in_labs, *preflight.substitutions],
         has_stand_ins=any(each.adaptation.stand_ins for each in preflight.stacks.values()),
         observations_digest=write_recordings(settings.reports_dir, (each.recording for each in job.results)),
     )
@@ -237,6 +241,14 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     _print_verdict(certificate, removed_disasters, settings.reports_dir)
     status = EXIT_STATUSES[certificate.verdict]
     return ExitStatus.FAILED if removed_disasters and status is ExitStatus.GOOD else status
+
+
+def _require_step_needs_met(job: _CertifyJob) -> None:
+    """Raise UsageProblem if a step lacked an image or a terminal, unless another lab has found a real failure."""
+    verdicts = {each.verdict if isinstance(each, DrillOutcome) else each.report.verdict for each in job.results}
+    unmet = [each.bad_request for each in job.results if isinstance(each, DrillOutcome) and each.has_unmet_need]
+    if unmet and verdicts <= {DrillVerdict.RESTORES, DrillVerdict.UNKNOWN}:
+        raise UsageProblem(quoted(unmet[0]))
 
 
 def _run_labs(job: _CertifyJob, settings: Settings, arguments: argparse.Namespace) -> ExitStatus:

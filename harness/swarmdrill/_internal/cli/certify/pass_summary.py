@@ -102,8 +102,13 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
 def _list_unchecked(certificate: Certificate, rows: Sequence[CoverageRow]) -> Iterator[Message]:
     if STAND_IN_CAVEAT in certificate.does_not_prove:
         yield message("your own programs (stand-ins ran)")
+    restored = {f"{row.kind} {row.name}" for row in rows if row.status is Coverage.RESTORED}
     for disaster in certificate.disasters:
-        yield from (from_stored_text(item.what) for item in disaster.not_checked)
+        for item in disaster.not_checked:
+            if item.what in restored:  # its other files were compared
+                yield message("the changing files in {name}", name=item.what)
+            else:
+                yield from_stored_text(item.what)
     for row in rows:
         if row.status is Coverage.NOT_CHECKED:
             yield message("{kind} {name}", kind=row.kind, name=row.name)

@@ -44,6 +44,7 @@ from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPha
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
+from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 from swarmdrill._internal.pipeline.task_stops import checking_task_stops
 
 CANARY_WRITE_SECONDS = 30
@@ -284,6 +285,8 @@ def _build_outcome(
     unproven = [*find_unproven_data(checkpoints)]  # warnings on destroyed data whose restore could not be confirmed
     findings = [*downgrade_disproved_findings(journal.findings, checkpoints)]  # all findings, some downgraded
     findings += [*find_unlisted_losses(checkpoints), *unproven]  # unlisted: data that drill.yaml does not mention
+    if any(each.cause is not Cause.TARGET_MISSED for each in without_warnings(findings)):
+        require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)
     health = _read_health(context, findings, engine_activity)
     doubts = [*journal.unknown_causes, *find_unknown_causes(context, findings, measurements, health)]
     rejected = [each.subject for each in find_unproven_data(checkpoints, strict_only=True)]
@@ -330,5 +333,6 @@ def _build_outcome(
         unproven=tuple(each.subject for each in unproven),
         databases=tuple(summarize_databases(checkpoints)),
         step_errors=collect_step_errors(context.step_runner.runs, findings),
+        substitutions=tuple(context.interval_shortener.substitutions.values()),
         never_ran=tuple(deployment.services_that_never_ran),
     )

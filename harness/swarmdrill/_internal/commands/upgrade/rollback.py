@@ -26,6 +26,7 @@ from swarmdrill._internal.pipeline.execution.disasters import DisasterTarget, ca
 from swarmdrill._internal.pipeline.execution.roles import current_leader
 from swarmdrill._internal.pipeline.request.drill_file import Disaster
 from swarmdrill._internal.pipeline.restore import RestorePoint, read_restore_point, run_restore
+from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed, require_step_needs_met
 
 Problems = Sequence[Reason]
 
@@ -142,6 +143,7 @@ class RollbackTester:
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         restored = run_restore(self._deployment, restore_point, managers_run_newer_state=True)
+        require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=bool(restored.failures))
         # The backup may also lack writes made while it ran. Tell the monitor that the undone writes are not data loss.
         may_be_undone = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(may_be_undone - restored.surviving_writes)
@@ -157,6 +159,8 @@ class RollbackTester:
         with trace.phase("test rollback after step {number}: {way}", number=step_number, way=method.value):
             try:
                 problems = action()
+            except UnmetStepNeed:
+                raise
             except (ConditionNotMet, UsageProblem) as problem:
                 make_finding = timeout_finding if isinstance(problem, ConditionNotMet) else difference_finding
                 problems = [make_finding(summarize_error(problem))]

@@ -188,6 +188,7 @@ class RestoredBackup:
         names = {id_: each.name for id_, each in startable.items()}
         startup = ServiceStartup(names, stand_in_ids, restored_node_ids=node_ids, stale_task_ids=self._plan.task_ids)
         startup_failures = startup.find_idle_services(cluster, manager)  # why a service has no task, by its id
+        self.notes += startup.shortener.substitutions.values()
         # Record for each service whether it runs, and what it lacks.
         unmet_needs = {each.id: (*_unmet_image_needs(each, images), *blockers[each.id]) for each in services}
         for id_, failure in startup_failures.items():

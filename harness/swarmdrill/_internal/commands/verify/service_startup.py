@@ -22,6 +22,7 @@ from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.objects import try_with_leader
 from swarmdrill._internal.lab.workload.services import list_task_containers
+from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
 
 STARTUP_TIMEOUT_SECONDS = 60
 TIMEOUT_WITHOUT_ERROR = message("no task started in time, and Docker reports no error")
@@ -102,6 +103,7 @@ class ServiceStartup:
     stand_in_service_ids: Collection[str]
     restored_node_ids: Collection[str]
     stale_task_ids: Collection[str]  # the tasks stored in the backup
+    shortener: IntervalShortener = field(default_factory=lambda: IntervalShortener(STARTUP_TIMEOUT_SECONDS))
     _tasks: Sequence[Row] | None = field(default=None, init=False)  # from the latest listing that succeeded
     # From the nodes, because a manager still lists the tasks that ran at backup time as running, without a container.
     _task_ids_with_container: Collection[str] = field(default=(), init=False)
@@ -128,6 +130,8 @@ class ServiceStartup:
         containers = cluster.on_each(list_task_containers, cluster.managers).values()
         self._task_ids_with_container = {each.task_id for on_node in containers for each in on_node}
         pending = [self.name_by_id[id_] for id_ in self._idle_ids() if not self._find_permanent_failure(id_)]
+        if any(task["CurrentState"] == "Starting" for task in self._tasks):
+            self.shortener.poll(cluster)
         if pending:
             return NotYet(message("not running: {names:,}", names=pending))
         return Done(message("each service is running or cannot start"))

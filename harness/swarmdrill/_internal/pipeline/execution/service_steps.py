@@ -6,21 +6,23 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
-from functools import partial
 from uuid import uuid4
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import message, summarize_error
+from swarmdrill._internal.base.waiting import Answer
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.observe.observer import read_node_ids
+from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.execution.service_tasks import (
     ENDED_STATES,
     ServiceView,
+    StepPlace,
     TaskContainer,
     list_task_hosts,
     poll_step_place,
@@ -51,15 +53,22 @@ _NEEDS_SHELL = CommandExit(127, message("the image has no sh, so run must be one
 class ProcedureRunner(StepRunner):
     """Also runs steps with `service:`. `resolve_services` returns the full names that a service's name matches."""
 
-    def __init__(self, variables: Mapping[str, str], resolve_services: Callable[[str], Collection[str]]) -> None:
+    def __init__(
+        self,
+        variables: Mapping[str, str],
+        resolve_services: Callable[[str], Collection[str]],
+        shortener: IntervalShortener,
+    ) -> None:
         super().__init__(variables)
         self._resolve_services = resolve_services
+        self._shortener = shortener
 
     def _run_where_possible(
         self, phase: str, step: Step, roles: MachineRoles, failed: Collection[str], only: Sequence[Machine] | None
     ) -> list[StepRun]:
         if step.service is None:
-            return super()._run_where_possible(phase, step, roles, failed, only)
+            with self._shortener.polling_during_step(roles.cluster):
+                return super()._run_where_possible(phase, step, roles, failed, only)
         name = min(self._resolve_services(step.service))  # the preflight check allows only one match
         if failed:  # its task may run on any node, so a failure on any node may have left it without its input
             self._note_skipped(step, [each for each in roles.all_machines if each.name in failed])
@@ -78,7 +87,11 @@ class ProcedureRunner(StepRunner):
         self, phase: str, step: Step, name: str, roles: MachineRoles, only: Sequence[Machine] | None
     ) -> list[StepRun]:
         cluster = roles.cluster.of_machines([each for each in roles.cluster.machines if only is None or each in only])
-        poll = partial(poll_step_place, cluster, name, has_command=bool(step.run), needs_manager=phase != "backup")
+
+        def poll() -> Answer[StepPlace]:
+            self._shortener.poll(cluster)
+            return poll_step_place(cluster, name, has_command=bool(step.run), needs_manager=phase != "backup")
+
         what = message("{service} is ready for the step", service=name)
         place = cluster.wait(what, poll, seconds=_BACKUP_WAIT_SECONDS if phase == "backup" else _RESTORE_WAIT_SECONDS)
         started_at = time.time()

@@ -29,6 +29,7 @@ from swarmdrill._internal.pipeline.outcome import (
 from swarmdrill._internal.pipeline.preflight import check_drill
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName, read_drill
 from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure
+from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 from swarmdrill._internal.pytestplugin.markers import scenario
@@ -94,6 +95,7 @@ def test_disaster(
         if isinstance(problem, StackRefused) and job:
             job.is_refused = True  # skips the remaining disasters
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, unknown_causes=(str(problem),), bad_request=str(problem))
+        outcome = replace(outcome, has_unmet_need=isinstance(problem, UnmetStepNeed))
     outcome = replace(
         _with_lab_notes(outcome, drill_request, cluster),
         timeline=_timeline(request.node.stash[SAMPLER]),

@@ -48,6 +48,9 @@ _UNLISTED_DATA_CAVEAT = message("Images, and the volumes and bind mounts that `d
 GENERAL_CAVEATS = (
     message("Whether your real backups run and are readable. Test one with `swarmdrill verify`."),
     _COVERAGE_CAVEAT,
+    message(
+        "The backup's schedule. The drill started each backup itself, so no cron entry, timer or scheduler was tested."
+    ),
     message("Cluster volumes (CSI)."),
     message("Timings on your own hardware and network. These were measured in the lab."),
 )

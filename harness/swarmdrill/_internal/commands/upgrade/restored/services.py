@@ -23,6 +23,7 @@ from swarmdrill._internal.lab.swarm.replies import OUT_OF_SEQUENCE, Reply
 from swarmdrill._internal.members import conditions
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS
+from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.recovery import wait_for_services
 
@@ -48,7 +49,8 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy, on_failures: OnFailu
             _spec, adaptation_notes = specs.adapt_spec(service, resources)  # again, only for the notes
             for note in adaptation_notes:
                 services_by_note[note].append(name)
-    if startup_errors := _wait_for_startup(cluster, services.keys() - skip_reasons.keys()):
+    shortener = IntervalShortener(PROBE_WAIT_SECONDS)
+    if startup_errors := _wait_for_startup(cluster, services.keys() - skip_reasons.keys(), shortener):
         # Rule out an overloaded or broken lab before these services are given up.
         has_timed_out = TIMEOUT_WITHOUT_ERROR in startup_errors.values()
         require_healthy_lab(cluster, reasons=[timeout_finding(TIMEOUT_WITHOUT_ERROR)] if has_timed_out else ())
@@ -61,7 +63,7 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy, on_failures: OnFailu
     if services and len(not_running) == len(services):
         raise LabBroken(join_messages([message("no service of the backup runs in the lab"), *not_running]))
     notes = [message("{what}: {services:,}", what=note, services=names) for note, names in services_by_note.items()]
-    return [*not_running, *notes]
+    return [*not_running, *notes, *shortener.substitutions.values()]
 
 
 def restart_services(cluster: Cluster, names: Collection[str]) -> None:
@@ -112,7 +114,7 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     )
 
 
-def _wait_for_startup(cluster: Cluster, names: Collection[str]) -> dict[str, str]:
+def _wait_for_startup(cluster: Cluster, names: Collection[str], shortener: IntervalShortener) -> dict[str, str]:
     """Return the last task error of each service that does not start all its tasks."""
     observer = Observer(cluster, time.time(), read_only=True)
     last_observed: dict[str, Service] = {}  # by service name
@@ -120,8 +122,13 @@ def _wait_for_startup(cluster: Cluster, names: Collection[str]) -> dict[str, str
     def is_settled(name: str, service: Service) -> bool:  # not awaited, finished, or running all its tasks
         return name not in names or bool(service.completed) or len(service.running) >= max(service.wanted, 1)
 
+    def on_poll(services: Mapping[str, Service]) -> None:
+        last_observed.update(services)
+        if not all(is_settled(name, each) for name, each in services.items()):
+            shortener.poll(cluster)
+
     with suppress(ConditionNotMet):  # after a timeout, the last poll shows which services are pending
-        wait_for_services(observer, is_settled, PROBE_WAIT_SECONDS, on_poll=last_observed.update)
+        wait_for_services(observer, is_settled, PROBE_WAIT_SECONDS, on_poll=on_poll)
     pending = sorted(name for name in names if name not in last_observed or not is_settled(name, last_observed[name]))
     errors = {name: service.error for name, service in last_observed.items()}
     return {name: errors.get(name) or TIMEOUT_WITHOUT_ERROR for name in pending}

@@ -1,5 +1,6 @@
 """Define the request of `verify --drill`, and check everything about it that can be known without a lab."""
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,6 +14,7 @@ from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.machines.containers.provider import Containers
+from swarmdrill._internal.pipeline.carried_scripts import read_carried_files
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.execution import servers
 from swarmdrill._internal.pipeline.execution.steps import title_of
@@ -123,6 +125,14 @@ def _plan_images(images: Mapping[str, str], sources: ImageSources) -> Adaptation
     change = message("the lab's built-in nginx replaces the official image")
     substitutions = (message("{names:,}: {change}", names=replaced, change=change),) if replaced else ()
     return Adaptation(substitutions=substitutions, host_images=frozenset(on_host))
+
+
+def list_script_images(drill: LoadedDrill) -> set[str]:
+    """Return each word of the restore's `docker run` commands as a tagged image. These are not from the backup."""
+    scripts = [step.run for step in drill.drill.restore]
+    scripts += (content.decode(errors="replace") for _, content in read_carried_files(drill))
+    commands = (each for script in scripts for each in re.findall(r"docker (?:container )?run (?:\\\n|.)*", script))
+    return {canonical_image(word.strip("\"'")) for command in commands for word in command.split()}
 
 
 def list_public_names(

@@ -20,7 +20,7 @@ from swarmdrill._internal.commands.verify.drill.data import listed_mounts, watch
 from swarmdrill._internal.commands.verify.drill.disk_space import watching_disk_space
 from swarmdrill._internal.commands.verify.drill.images import ImageSupplier
 from swarmdrill._internal.commands.verify.drill.observer import RealBackupObserver
-from swarmdrill._internal.commands.verify.drill.request import RealBackupRequest
+from swarmdrill._internal.commands.verify.drill.request import RealBackupRequest, list_script_images
 from swarmdrill._internal.commands.verify.drill.verdict import (
     REAL_BACKUP_CHECKS,
     Judgement,
@@ -39,10 +39,12 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.execution import network, servers
+from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
 from swarmdrill._internal.pipeline.execution.steps import StepRun
 from swarmdrill._internal.pipeline.health import read_drill_health
+from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 
 _TASK_LOG_LINES = 30
 
@@ -109,19 +111,21 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     outcome.copy_seconds = time.time() - copy_began
     restore_began = time.time()
     images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)  # gives the nodes their images
+    shortener = IntervalShortener(on_shortened=concealer.declare_public)
     with images.running(), trace.phase("restore"):
-        step_runs = _run_restore_steps(request, roles, outcome.notes)
+        step_runs = _run_restore_steps(request, roles, outcome.notes, shortener)
         outcome.restore_seconds = time.time() - restore_began
     step_findings = [*check_steps(step_runs)]
     outcome.judgement = Judgement(step_findings)  # provisional: stands only if the lab fails before the end
 
     checkpoint: Checkpoint | None = None  # the final observation of the swarm; stays None if a restore step failed
     limitations: list[Message] = []  # the ways in which the lab differs from production, which may explain a failure
-    if without_address := [each.name for each in cluster.managers if not request.identities[each.name].address]:
+    without_address = [each.name for each in cluster.managers if not request.identities[each.name].address]
+    if without_address and drill.judge.ids == "same":  # only a restored swarm state holds addresses
         limitations.append(message("lab.nodes has no address for {machines:,}", machines=without_address))
     if not without_warnings(step_findings):  # no step failed, except those with `allow_failure`, which only warn
         observer = RealBackupObserver(request, roles, images, copy_began)
-        checkpoint = _check_restored_swarm(observer, drill.judge.stable_for or 0)
+        checkpoint = _check_restored_swarm(observer, drill.judge.stable_for or 0, shortener)
         outcome.recovery_seconds = None if checkpoint.assess().problems else time.time() - restore_began
         with suppress(LabBroken):  # a measurement must not cost the verdict
             outcome.restored_bytes = observer.data.measure_bytes()
@@ -134,8 +138,10 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
     for service, image in images.stand_ins.items():
         limitations.append(message("{service} has a stand-in for {name}", service=service, name=image))
-    outcome.notes += _describe_unpinned(images)
+    outcome.notes += [*_describe_unpinned(images), *shortener.substitutions.values()]
     findings = [*step_findings, *checkpoint.assess().failures] if checkpoint else step_findings
+    concealer.declare_public(*(each.title for each in step_runs), *list_script_images(request.drill))
+    require_step_needs_met(step_runs, declared, has_drill_failed=bool(without_warnings(findings)))
     recording = Recording((checkpoint,) if checkpoint else (), read_drill_health(cluster, findings, step_runs))
     outcome.recording = concealer.conceal_record(recording).dump()
     judgement = judge_restore(recording, step_findings, limitations)
@@ -147,10 +153,12 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
         outcome.notes.append(message("The lab blocked outgoing connections, which the private log lists."))
 
 
-def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: list[Message]) -> Sequence[StepRun]:
+def _run_restore_steps(
+    request: RealBackupRequest, roles: MachineRoles, notes: list[Message], shortener: IntervalShortener
+) -> Sequence[StepRun]:
     """Run the steps until one fails, which decides the verdict. Add the runner's remarks to `notes`."""
     declared = DeclaredData(request.drill, request.stacks)
-    runner = ProcedureRunner(servers.step_variables(request.drill.drill), declared.resolve_services)
+    runner = ProcedureRunner(servers.step_variables(request.drill.drill), declared.resolve_services, shortener)
     for step in request.drill.drill.restore:
         step_runs = runner.run("restore", [step], roles)
         if not all(run.succeeded or step.allow_failure for run in step_runs):
@@ -162,12 +170,19 @@ def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: l
     return runner.runs
 
 
-def _check_restored_swarm(observer: RealBackupObserver, stable_for: float) -> Checkpoint:
+def _check_restored_swarm(observer: RealBackupObserver, stable_for: float, shortener: IntervalShortener) -> Checkpoint:
     # Tasks must run for `stable_for` seconds. The baseline is empty, because the backed-up swarm was never observed.
     baseline = Baseline(Observation(hosts={}), stable_seconds=max(stable_for, STABLE_SECONDS))
     with trace.phase("check the restored swarm"):
         seconds = RECOVERY_SECONDS + stable_for
-        return wait_for_recovery(message("restore"), observer, baseline, REAL_BACKUP_CHECKS, seconds=seconds)
+        return wait_for_recovery(
+            message("restore"),
+            observer,
+            baseline,
+            REAL_BACKUP_CHECKS,
+            seconds=seconds,
+            on_observation=lambda _: shortener.poll(observer.cluster),
+        )
 
 
 def _find_service_limitations(observation: Observation, observer: RealBackupObserver) -> Iterator[Message]:
