@@ -16,6 +16,7 @@ from swarmdrill._internal.lab.machines.capabilities import SERVICE_VIPS
 from swarmdrill._internal.lab.machines.isolation import IsolatingProvider
 from swarmdrill._internal.lab.machines.provider import Provider
 from swarmdrill._internal.pipeline.accept_rules import find_unknown_fields
+from swarmdrill._internal.pipeline.backup_services.recognition import warn_of_open_lab
 from swarmdrill._internal.pipeline.carried_scripts import find_script_warnings
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.uncovered import find_uncovered
@@ -27,7 +28,7 @@ from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
 from swarmdrill._internal.pipeline.service_step_checks import find_service_step_errors
-from swarmdrill._internal.pipeline.stacks import binds, checks, placement
+from swarmdrill._internal.pipeline.stacks import binds, checks, placement, redirection
 from swarmdrill._internal.pipeline.stacks.helper_images import add_named_images
 from swarmdrill._internal.pipeline.stacks.images import ImageSources, read_archived_volume_paths
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals, interpolated_nodes, load_stack
@@ -115,6 +116,7 @@ def check_drill(
     if len(result.stacks) == len(spec.all_stacks):  # every stack was loaded
         declared = DeclaredData(drill, result.stacks)
         result.problems += [*declared.problems(), *find_service_step_errors(declared)]
+        result.problems += redirection.find_redirect_errors(drill, result.stacks)
         result.warnings += [*declared.warnings(), *find_uncovered(declared, lab.image_sources).warnings()]
         why_no_mesh = "" if has_vips or host_mode_ports else why_no_vips
         result.problems += probe_counts.find_probe_errors(drill, result.stacks, no_mesh_reason=why_no_mesh)
@@ -128,7 +130,9 @@ def check_drill(
     with result.collect_problems():
         result.substitutions += daemon_json.load_daemon_config(settings).dropped_keys_message
     result.substitutions += _describe_placeholders(drill, result.stacks, environment)
+    result.substitutions += redirection.describe_redirects(spec)
     result.warnings += _isolation_warnings(drill, provider)
+    result.warnings += warn_of_open_lab(spec.lab, result.stacks)
     commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(spec))
     result.warnings += find_script_warnings(drill, commands)
     init_scripts = check_init_scripts(drill)

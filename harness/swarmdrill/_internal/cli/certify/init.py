@@ -12,17 +12,21 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.engine_match import match_drill_engine
-from swarmdrill._internal.cli.option_types import add_option, add_path
+from swarmdrill._internal.cli.option_types import add_option, add_path, add_repeatable
 from swarmdrill._internal.commands import schemas
 from swarmdrill._internal.commands.certify.scaffold import from_files, from_swarm, gaps
 from swarmdrill._internal.commands.certify.scaffold.discovery import find_stack
-from swarmdrill._internal.commands.certify.scaffold.draft import Draft
+from swarmdrill._internal.commands.certify.scaffold.draft import FILL_IN, Draft
 from swarmdrill._internal.commands.certify.scaffold.procedure import (
     DIRECTORY,
     SETTINGS_FILE,
     Procedure,
     own_procedure,
     recommended_procedure,
+)
+from swarmdrill._internal.commands.certify.scaffold.service_drill.drill import (
+    describe_backup_labels,
+    draft_service_drill,
 )
 from swarmdrill._internal.host import client
 from swarmdrill._internal.lab.machines import hosts
@@ -32,6 +36,7 @@ from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_
 from swarmdrill._internal.pipeline.swarm_snapshot import read_swarm_snapshot
 
 DRILL_FILE, SCHEMA_FILE = "drill.yaml", "drill.schema.json"
+SERVICE_DRILL_FILE = "drill-backup-service.yaml"
 _GITIGNORE = ".gitignore"
 _GIT_IGNORED = ("reports/", f"{locations.STATE_DIRECTORY_NAME}/")
 
@@ -43,8 +48,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "-c", "--compose-file", metavar="FILE", action="append", default=[], type=locations.expand_home, help=stack_help
     )
-    add_path(parser, "--backup", "FILE", message("test this backup script instead of writing one; needs --restore"))
-    add_path(parser, "--restore", "FILE", message("the restore script that belongs to --backup"))
+    name_help = message("the name under which you deploy the stack (default: app); repeat it for further stacks")
+    add_repeatable(parser, "--stack-name", "NAME", name_help)
+    backup_help = message("test this backup script or command line instead of writing one; needs --restore")
+    add_option(parser, "--backup", "COMMAND", backup_help)
+    add_option(parser, "--restore", "COMMAND", message("the restore script or command line that belongs to --backup"))
     add_path(parser, "compose", None, message("the stack file (default: search for it)"), nargs="?")
     add_path(parser, "more", None, message("the files of further stacks"), nargs="*")
 
@@ -59,8 +67,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     if (backup is None) != (restore is None):
         raise UsageProblem(message("Give both --backup and --restore, or neither."))
     draft = _build_draft(arguments)  # the content of the new drill, with notes and problems for the user
-    if backup and restore:
-        procedure = own_procedure(Path(backup), Path(restore), has_data=draft.has_data)
+    if backup is not None and restore is not None:
+        procedure = own_procedure(backup, restore, has_data=draft.has_data)
     else:
         has_apt = sources.has_apt()  # the lab's backup servers need apt on this host
         procedure = recommended_procedure(draft.hosts, draft.stack_files, has_data=draft.has_data, has_server=has_apt)
@@ -68,7 +76,14 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     had_gitignore = os.path.lexists(_GITIGNORE)
     drill = _write_drill_files(draft, procedure)
     next_steps = _next_steps(procedure, existing_files, had_gitignore=had_gitignore)
-    print(*map(localized, [*_summarize_draft(drill.drill, draft), *next_steps]), sep="\n")
+    lines = [*_summarize_draft(drill.drill, draft), *next_steps]
+    if service_lines := list(_write_service_drill(draft) if procedure.files else ()):
+        print(*map(localized, service_lines), sep="\n", end="\n\n")
+        lines.append(message("Plain `swarmdrill certify` tests that cold backup, and says nothing about your own."))
+    else:
+        lines += describe_backup_labels(draft) if procedure.files else ()
+        lines.append(message("Next, run `swarmdrill certify`. Without your images, add --stand-in."))
+    print(*map(localized, lines), sep="\n")
     host = hosts.selected_host(settings)
     warnings = gaps.warn_of_uncovered_data(drill, draft.stacks, host, is_recommended=bool(procedure.files))
     output.print_warnings([*map(quoted, draft.problems), *warnings])
@@ -79,8 +94,13 @@ def _build_draft(arguments: argparse.Namespace) -> Draft:
     files_per_stack = [[Path(each)] for each in positional_files if each]
     if compose_files := getattr(arguments, "compose_file", None):
         files_per_stack.append(compose_files)  # the -c files form one stack: a Compose file and its overrides
+    names = getattr(arguments, "stack_name", ())
+    if names and arguments.from_context:
+        raise UsageProblem(message("With --from-context, the stacks keep their names. Remove --stack-name."))
+    if names and not len(names) == len(set(names)) == max(len(files_per_stack), 1):
+        raise UsageProblem(message("Give --stack-name once for each stack, with different names."))
     if not arguments.from_context:
-        return from_files.draft_from_files(files_per_stack or [find_stack(Path())], process_environment())
+        return from_files.draft_from_files(files_per_stack or [find_stack(Path())], process_environment(), names)
     if len(files_per_stack) > 1:
         raise UsageProblem(message("With --from-context, name the files of at most one stack."))
     swarm = read_swarm_snapshot(client.client_path(), arguments.from_context)
@@ -107,6 +127,24 @@ def _write_drill_files(draft: Draft, procedure: Procedure) -> LoadedDrill:
     gitignore_text = "".join(f"/{each}\n" for each in _GIT_IGNORED)
     _create_missing_files({SCHEMA_FILE: schemas.schema_json(), _GITIGNORE: gitignore_text, **procedure.files})
     return drill
+
+
+def _write_service_drill(draft: Draft) -> Iterator[Message]:
+    """Write a second drill if the stacks have a backup service, and yield what the user must know about it."""
+    found, file = draft_service_drill(draft), SERVICE_DRILL_FILE
+    if not found:
+        return
+    yield from found.summary
+    if os.path.lexists(file):
+        yield message("{file} already exists. Remove it to start again.", file=file)
+        return
+    text = found.draft.to_yaml(f"the backup by {', '.join(found.services)}", SCHEMA_FILE, found.procedure)
+    _create_missing_files({file: text})
+    yield message("Wrote {file}, which tests this backup in an isolated lab.", file=file)
+    numbers = [number for number, line in enumerate(text.split("\n"), 1) if line.endswith(FILL_IN)]
+    for number, blank in zip(numbers, found.blanks, strict=False):
+        yield message("  {file}:{line}: {request}", file=file, line=number, request=blank)
+    yield message("Next, add test data under data.seed, and run `swarmdrill certify {file}`.", file=file)
 
 
 def _create_missing_files(files: Mapping[str, str]) -> None:
@@ -147,4 +185,3 @@ def _next_steps(procedure: Procedure, existing_files: list[str], *, had_gitignor
         yield message("Commit these files, and make sure that Git ignores {names:,}.", names=_GIT_IGNORED)
     else:
         yield message("Commit these files, and the new .gitignore for {names:,}.", names=_GIT_IGNORED)
-    yield message("Next, run `swarmdrill certify`. Without your images, add --stand-in.")

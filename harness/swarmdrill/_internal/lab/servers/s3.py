@@ -19,6 +19,7 @@ from swarmdrill._internal.lab.machines.build import releases, sandbox
 from swarmdrill._internal.lab.servers import conda_package, names, units
 from swarmdrill._internal.lab.swarm.machine import Machine
 
+DEFAULT_ACCESS_KEY, DEFAULT_SECRET_KEY = "swarmdrill-access", "swarmdrill-secret"
 _PACKAGE = "seaweedfs=4.18"
 _STORAGE = "/var/lib/seaweedfs"
 # SeaweedFS's internal servers listen here, because its S3 gateway (the only part that others reach) takes 127.0.0.1.

@@ -9,6 +9,8 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 # The machine's own SSH server has port 22 on every address, so connections are redirected to this port.
 _LISTEN_PORT = 22022
 _USER_KEY, _HOST_KEY = f"{units.DIRECTORY}/sftp-user", f"{units.DIRECTORY}/sftp-host"
+# A container that mounts these two files of its node reaches this server, whichever host it asks for.
+CONTAINER_KEY, CONTAINER_SSH = "/etc/ssh/swarmdrill/key", "/etc/ssh/swarmdrill/ssh"
 _CONFIG = f"""HostKey {_HOST_KEY}
 AuthorizedKeysFile {_USER_KEY}.pub
 AuthenticationMethods publickey
@@ -43,3 +45,8 @@ def configure_ssh_client(host: Machine, machine: Machine, name: str, port: int, 
     config = f"Host {name}\n  User {user}\n  Port {port}\n  IdentityFile {identity}\n"
     units.write(machine, "/etc/ssh/ssh_config.d/swarmdrill-sftp.conf", config)
     machine.shell.quietly("cat >> /etc/ssh/ssh_known_hosts", f"{name},[{name}]:{port} {host_key}")
+    # Of two values for one option, ssh uses the first.
+    options = f"-o HostName={name} -p {port} -l {user} -i {CONTAINER_KEY} -o ProxyCommand=none -o LogLevel=ERROR"
+    options += " -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null"
+    units.write(machine, CONTAINER_SSH, f'#!/bin/sh\nexec /usr/bin/ssh -F /dev/null {options} "$@"\n', mode="755")
+    machine.shell.quietly(f"cp {identity} {CONTAINER_KEY}")

@@ -76,6 +76,7 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
     excluded = declared.excluded_stores
     covered = _covered_names(declared, mounts, excluded)
     handled = covered | excluded | _volumes_at_system_paths(declared)  # the names that need no warning
+    handled |= declared.resolve_stores(*declared.drill.drill.keep)  # a destination is not data
     nested = _find_nested_anonymous_volumes(mounts, covered, excluded)  # these get a more specific warning
     uncovered = [each for each in mounts if not (each.name in handled or each in nested or _is_system_mount(each))]
     named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]

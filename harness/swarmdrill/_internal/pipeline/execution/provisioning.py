@@ -157,7 +157,8 @@ def _copy_stack(spec: Drill, compose: ComposeFile, client: Machine, *, host_mode
     if model:
         # Deploy the model only if the original files would give other settings, bind paths or variables here.
         uses_shell_variables = _SHELL_VARIABLES & {*compose.variables}
-        if model != compose.file.data or spec.external.binds or missing_files or uses_shell_variables:
+        is_changed = model != compose.file.data or spec.redirect
+        if is_changed or spec.external.binds or missing_files or uses_shell_variables:
             text_by_client_path[compose_paths[0]] = render(model, STACKS_DIRECTORY)
             compose_paths = compose_paths[:1]  # the model already includes the overrides
     elif host_mode_ports:  # only the preflight check builds a model; it has not seen this stack

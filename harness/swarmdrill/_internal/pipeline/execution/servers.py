@@ -28,8 +28,8 @@ def step_variables(drill: Drill) -> dict[str, str]:
         return drill.variables
     return {
         "AWS_ENDPOINT_URL": drill.servers.s3.endpoint,
-        "AWS_ACCESS_KEY_ID": "swarmdrill-access",
-        "AWS_SECRET_ACCESS_KEY": "swarmdrill-secret",
+        "AWS_ACCESS_KEY_ID": s3.DEFAULT_ACCESS_KEY,
+        "AWS_SECRET_ACCESS_KEY": s3.DEFAULT_SECRET_KEY,
         "AWS_DEFAULT_REGION": "us-east-1",
         "AWS_CA_BUNDLE": names.CA_BUNDLE,
         **drill.variables,

@@ -25,6 +25,7 @@ from swarmdrill._internal.pipeline.request import fields
 from swarmdrill._internal.pipeline.request.databases import ListedDatabase
 from swarmdrill._internal.pipeline.request.faults import Faults
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, with_pattern_description
+from swarmdrill._internal.pipeline.request.redirects import Redirect
 from swarmdrill._internal.pipeline.request.servers import S3Server, Servers, SftpServer
 
 _KeyPath = tuple[str | int, ...]  # a place in the file, such as ("stacks", 0, "file")
@@ -467,6 +468,8 @@ class Drill(_Section):
     lab: LabSection = LabSection()
     client: ClientSection = ClientSection()
     servers: Servers = Servers()
+    redirect: dict[str, Redirect] = {}
+    """Changes that direct services to the lab's destinations, by service name."""
     images: list[str] = []  # names of images, or paths of archives (`docker save`), to load on the nodes
     logins: list[Login] = []
     carry: list[str] = []  # files and directories, such as scripts, to copy to /opt/procedure on the machines
@@ -628,7 +631,7 @@ def read_drill(path: Path, *, check_files: bool = True) -> LoadedDrill:
     file = read_yaml(path)
     if not isinstance(file.data, dict):
         raise file.error_at((), message("not a drill file: expected YAML keys, starting with `version: 1`"))
-    models = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server)
+    models = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server, Redirect)
     drill = LoadedDrill(file, validate_yaml(file, Drill, models, _is_text_field, empty_fields=_find_empty_values(file)))
     if check_files:
         drill.require_files()
@@ -648,6 +651,8 @@ _SETUP_KEYS = {"lab", "stack", "procedure"}
 def _is_text_field(key_path: _KeyPath) -> bool:
     if key_path[:1] == ("data",) and len(key_path) == 3 and key_path[1] in _TEXT_LISTS:  # such as data.volumes[0]
         return True
+    if key_path[:1] == ("redirect",):
+        return key_path[2:3] == ("environment",)
     is_in_text_section = key_path[:1] in (("variables",), ("external",)) or "nodes" in key_path or "headers" in key_path
     return is_in_text_section or (bool(key_path) and key_path[-1] in _TEXT_KEYS)
 

@@ -7,6 +7,7 @@ from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, read_compose_yaml
 from swarmdrill._internal.pipeline.request.drill_file import Drill, External, LoadedDrill, NodeSection, StackFile
 from swarmdrill._internal.pipeline.request.variables import find_uses, interpolate
+from swarmdrill._internal.pipeline.stacks.redirection import redirect_services
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack, resolve
 
 
@@ -18,7 +19,9 @@ def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, s
     exported = {use.name: environment[use.name] for use in find_uses(sources) if use.name in environment}
     needed_placeholders = {name: value for name, value in placeholders.items() if not exported.get(name)}
     # The drill's `variables` override the environment, and placeholders fill in what is unset or empty.
-    return resolve(sources, exported | needed_placeholders | drill.drill.variables)
+    stack = resolve(sources, exported | needed_placeholders | drill.drill.variables)
+    redirect_services(drill.drill, entry.name, stack)
+    return stack
 
 
 def interpolated_externals(drill: Drill, stacks: Mapping[str, ComposeFile]) -> External:

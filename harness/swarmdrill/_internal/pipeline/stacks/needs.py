@@ -14,7 +14,8 @@ from swarmdrill._internal.pipeline.stacks.resolved import OBJECT_KINDS, KeyPath,
 _BUILT_IN_NETWORKS = ("host", "bridge", "none", "ingress")
 _PATHS_ON_EVERY_LAB_NODE = re.compile(
     r"/(|(proc|sys)(/.*)?|dev|etc(/(hostname|hosts|passwd|group))?|home|opt|root|srv|tmp|usr|"
-    r"(var/)?run(/docker\.sock)?|var(/log|/lib(/docker(/(volumes|containers|swarm))?)?)?|usr/bin/docker)"
+    r"(var/)?run(/docker\.sock)?|var(/log|/lib(/docker(/(volumes|containers|swarm))?)?)?|usr/bin/docker|"
+    r"etc/ssh/swarmdrill/(key|ssh))"  # these come with the SFTP server, for `redirect`
 )
 
 

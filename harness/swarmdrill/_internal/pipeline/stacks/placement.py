@@ -56,6 +56,9 @@ def to_node_entry(node: Mapping[str, str]) -> NodeSection:
 
 def eligible_nodes(service: Model, nodes: Nodes) -> list[str]:
     constraints = constraints_of(service)
+    # A lab node's own name is its host name, unless another node represents a production host of that name.
+    represented = {node.get(HOSTNAME, "").casefold() for node in nodes.values()}
+    nodes = {name: {HOSTNAME: "", **node} if name in represented else node for name, node in nodes.items()}
     return [name for name, node in nodes.items() if all(each.is_satisfied_by(name, node) for each in constraints)]
 
 
@@ -132,10 +135,16 @@ def _names_by_preference(nodes: Nodes) -> list[str]:
 def _with_required_attributes(name: str, nodes: Nodes, service: Model) -> dict[str, str]:
     """Return the node's attributes, plus the missing ones that the service's `==` constraints require."""
     node = dict(nodes.get(name, {}))
+    roles = [each for each in constraints_of(service) if each.key == ROLE]
+    # A lab node of the wrong role is not the host in question, even if it happens to have that name.
+    others = {
+        other: attributes if all(role.is_satisfied_by(other, {}) for role in roles) else {HOSTNAME: "", **attributes}
+        for other, attributes in nodes.items()
+    }
     for each in constraints_of(service):
         if each.operator == "==" and SETTABLE_KEYS.fullmatch(each.key) and not each.is_satisfied_by(name, node):
             is_unique = each.key in (HOSTNAME, "node.id")  # no two nodes can have the same value
-            is_taken_by_other_node = is_unique and any(each.is_satisfied_by(other, nodes[other]) for other in nodes)
+            is_taken_by_other_node = is_unique and any(each.is_satisfied_by(other, others[other]) for other in others)
             if not is_taken_by_other_node:
                 node.setdefault(each.key, each.value)
     return node

@@ -60,6 +60,12 @@ def list_databases(stacks: Mapping[str, ResolvedStack]) -> list[str | dict[str, 
     return entries
 
 
+def is_database_directory(service: Model, target: str) -> bool:
+    """Return whether a database server keeps its files in the mount at `target`."""
+    is_usual = any(re.fullmatch(f"{each.own_directory}|{each.common_directory}", target) for each in _ENGINES)
+    return is_usual or PurePosixPath(str(_environment(service).get("PGDATA"))).is_relative_to(target)
+
+
 def _environment(service: Model) -> Model:
     variables = service.get("environment") or {}
     return variables if isinstance(variables, dict) else dict(str(each).partition("=")[::2] for each in variables)

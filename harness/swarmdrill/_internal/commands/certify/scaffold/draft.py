@@ -22,6 +22,7 @@ _COMMENTS = {
     "data": "The drill fails if these lose data. Add `seed` steps for test data, and any other `databases`.",
     "probes": "`status: baseline` requires the status seen before the backup. Add `contains` to check the content.",
 }
+FILL_IN = "# FILL IN"
 _MAX_WIDTH = 120
 _VARIABLES_COMMENT = "  # PLACEHOLDERS, used only while these variables are not exported.\n"
 
@@ -36,6 +37,7 @@ class Draft:
     problems: list[str] = field(default_factory=list)
     stacks: Mapping[str, ResolvedStack] = field(default_factory=dict)
     hosts: Sequence[str] = ()  # the swarm's host names, or the lab's if the swarm is unknown
+    smallest_lab: dict[str, Any] | None = None  # `lab` with one manager, if the stacks fit and the swarm is unknown
 
     def to_yaml(self, name: str, schema_file: str, procedure: Procedure) -> str:
         """Return the text of the drill called `name`. `schema_file` is the name of its JSON Schema file."""
@@ -116,6 +118,8 @@ class _Dumper(yaml.SafeDumper):
 
 def _represent_text(dumper: _Dumper, text: str) -> yaml.ScalarNode:
     """Quote the text that YAML 1.2 reads as another type, such as 09 or 1e3. PyYAML only knows YAML 1.1."""
+    if "\n" in text:
+        return dumper.represent_scalar("tag:yaml.org,2002:str", text, style="|")
     return dumper.represent_scalar("tag:yaml.org,2002:str", text, style=None if is_read_as_text(text) else "'")
 
 
@@ -127,4 +131,6 @@ def _dump_key(key: str, value: object) -> str:
     dump = partial(yaml.dump, {key: value}, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=1000)
     # In PyYAML, None puts the innermost collections on one line. For a string value, that would give `{key: value}`.
     compact = str(dump(default_flow_style=False if isinstance(value, str) else None))
+    if "run: null" in compact:  # the drill is rejected until the user has written that command
+        return str(dump(default_flow_style=False)).replace("run: null\n", f"run:  {FILL_IN}\n")
     return compact if max(map(len, compact.splitlines())) <= _MAX_WIDTH else str(dump(default_flow_style=False))

@@ -26,15 +26,20 @@ _MAX_PORTS = 5
 _MAX_NAME_LENGTH = 24
 
 
-def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> Draft:
-    """Return a drill for the working directory. Each group is a stack file with its overrides. Raises UsageProblem."""
+def draft_from_files(
+    file_groups: Sequence[Sequence[Path]], environment: Mapping[str, str], names: Sequence[str] = ()
+) -> Draft:
+    """Return a drill for the working directory. Each group is a stack file with its overrides. Raises UsageProblem.
+
+    `names` has the name of each stack. Without it, they are named after their files.
+    """
     parsed_groups = [[read_compose_yaml(first), *map(read_yaml, overrides)] for first, *overrides in file_groups]
     files = [file for group in parsed_groups for file in group]
     exported = {use.name: environment[use.name] for use in find_uses(files) if use.name in environment}
     placeholders = choose_placeholders(files, exported)  # made-up values for required variables that are unset
     variables = exported | placeholders
     resolved = (resolve(group, variables) for group in parsed_groups)
-    names = _stack_names([main_file for main_file, *_overrides in file_groups])
+    names = names or list(_stack_names([main_file for main_file, *_overrides in file_groups]))
     stacks = _in_deployment_order(dict(zip(names, resolved, strict=True)))
     restorer = _VariableRestorer(list(find_uses(files)), variables)
     external: dict[str, Any] = {}  # the drill's `external` section: the needs, by kind
@@ -47,6 +52,8 @@ def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping
         draft.sections["data"]["databases"] = databases
     draft.stacks = stacks
     draft.hosts = _host_names(lab)
+    if _fits_one_manager(stacks):
+        draft.smallest_lab = lab | {"managers": 1}
     if placeholders:
         external["variables"] = placeholders  # `draft` holds this same dict
     for name, stack in stacks.items():
@@ -124,7 +131,7 @@ def _host_names(lab: Mapping[str, Any]) -> list[str]:
     node_names = placement.lab_nodes(lab.get("managers", _DEFAULT_MANAGERS), lab.get("workers", 0), {})
     hostnames = {name: node.get("hostname", "") for name, node in lab.get("nodes", {}).items()}
     literal_hostnames = {name: host for name, host in hostnames.items() if host and "$" not in host}  # no variables
-    return [literal_hostnames.get(name, name) for name in node_names]
+    return list(dict.fromkeys(literal_hostnames.get(name, name) for name in node_names))
 
 
 def _path_with_unset_variable(need: Need, source_texts: Sequence[str]) -> str:
@@ -172,7 +179,7 @@ def _stacks_section(stacks: Mapping[str, ResolvedStack]) -> dict[str, Any]:
     entries = []
     for name, stack in stacks.items():
         file, *overrides = (str(each.path) for each in stack.sources)
-        if len(stacks) == 1 and not overrides:  # drill.yaml has a short form for this
+        if list(stacks) == ["app"] and not overrides:  # drill.yaml has a short form for this
             return {"stack": file}
         entries.append({"name": name, "file": file, **({"overrides": overrides} if overrides else {})})
     return {"stacks": entries}
@@ -202,6 +209,18 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
         lab["managers"] = managers if managers % 2 else managers + 1  # an even number needs `even_managers`
     lab |= {"workers": workers, "nodes": node_entries}
     return {key: value for key, value in lab.items() if value}  # an omitted key gets its default
+
+
+def _fits_one_manager(stacks: Mapping[str, ResolvedStack]) -> bool:
+    """Return whether the lab of `_lab_section` can do without its other managers."""
+    services = [each for stack in stacks.values() for each in stack.services.values()]
+    nodes = placement.design_lab(services, managers=_DEFAULT_MANAGERS, workers=0)
+    remaining = {name: node for name, node in nodes.items() if name == "manager1" or name.startswith("worker")}
+    has_room = all(
+        len(placement.eligible_nodes(each, remaining)) >= max(placement.required_node_count(each), 1)
+        for each in services
+    )
+    return has_room and not any(nodes[name] for name in nodes.keys() - remaining.keys())
 
 
 def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer) -> None:

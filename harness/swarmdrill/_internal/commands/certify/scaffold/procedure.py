@@ -20,6 +20,7 @@ SETTINGS_FILE = f"{DIRECTORY}/backup.conf"
 _TEMPLATES = files(__package__) / DIRECTORY
 _SERVER, _REPOSITORY = "backup.example.com", "/srv/restic"
 _INTERPRETERS = {".py": "python3", ".pl": "perl", ".rb": "ruby", ".js": "node", ".php": "php", ".zsh": "zsh"}
+_FIRST_WORD = re.compile(r"""\s*('[^']*'|"(\\.|[^"\\])*"|\\.|\S)+""")
 _LAB_NODES = '--nodes="$MANAGERS $WORKERS"'
 
 
@@ -66,19 +67,18 @@ def recommended_procedure(
     return Procedure(sections, comments, dict(sorted(texts.items())))
 
 
-def own_procedure(backup: Path, restore: Path, *, has_data: bool) -> Procedure:
-    """Return the steps that run the user's scripts on every manager. Raises UsageProblem."""
-    for script in (backup, restore):
-        if not script.is_file():
-            raise UsageProblem(message("there is no {file}", file=script))
-    scripts = list(dict.fromkeys([os.path.relpath(backup), os.path.relpath(restore)]))  # one script may do both
+def own_procedure(backup: Path | str, restore: Path | str, *, has_data: bool) -> Procedure:
+    """Return the steps that run the user's scripts or command lines on every manager. Raises UsageProblem."""
+    backup_command, backup_files = _parse_command(str(backup))
+    restore_command, restore_files = _parse_command(str(restore))
+    scripts = list(dict.fromkeys(map(os.path.relpath, [*backup_files, *restore_files])))  # one script may do both
     paths_in_lab = {carried_path(script) for script in scripts}
     if len(paths_in_lab) < len(scripts):
         raise UsageProblem(message("Both scripts would have the same name in the lab. Copy them into this directory."))
     sections = {
         "carry": scripts,
-        "backup": [{"name": "back up", "run": _command_for(backup), "on": "managers"}],
-        "restore": [{"name": "restore", "run": _command_for(restore), "on": "managers"}],
+        "backup": [{"name": "back up", "run": backup_command, "on": "managers"}],
+        "restore": [{"name": "restore", "run": restore_command, "on": "managers"}],
         "disasters": ["stack-removed", *(["volumes-lost"] if has_data else [])],
     }
     comments = {
@@ -88,6 +88,31 @@ def own_procedure(backup: Path, restore: Path, *, has_data: bool) -> Procedure:
         "`keep: [/srv/backup]` for a directory that you copy off the nodes, or `servers` for SFTP and S3.",
     }
     return Procedure(sections, comments)
+
+
+def _parse_command(text: str) -> tuple[str, list[Path]]:
+    """Return the lab's command for a script or a command line, and the files that it needs. Raises UsageProblem."""
+    if script := _find_file(text):  # its name may have spaces
+        return _command_for(script), [script]
+    try:
+        program, *arguments = shlex.split(text)
+    except ValueError:
+        raise UsageProblem(message("`{command}` is empty or has an unclosed quote.", command=text)) from None
+    # An absolute path in an argument is one on the nodes. Only the project's files keep their paths in the lab.
+    paths = (each.rpartition("=")[2] for each in arguments)
+    needed = [Path(each) for each in paths if carried_path(each) == os.path.normpath(each) and _find_file(each)]
+    is_installed = program.startswith(("/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/"))
+    if not is_installed and (script := _find_file(program)):
+        return _command_for(script) + _FIRST_WORD.sub("", text, count=1), [script, *needed]
+    names_file = "=" not in program and ("/" in program or "." in program)
+    if not is_installed and (names_file or not arguments):
+        raise UsageProblem(message("there is no {file}", file=program))
+    return text, needed
+
+
+def _find_file(name: str) -> Path | None:
+    path = os.path.expanduser(name)  # noqa: PTH111
+    return Path(path) if os.path.isfile(path) else None  # noqa: PTH113 (Path.is_file raises for a long command)
 
 
 def _command_for(script: Path) -> str:

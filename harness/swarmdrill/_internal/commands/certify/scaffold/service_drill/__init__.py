@@ -1,0 +1,1 @@
+"""Draft a drill for the backup services that the stacks already have."""

@@ -1,0 +1,181 @@
+"""Work out which of the stacks' data each backup service saves, and what all of them leave out."""
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from pathlib import Path, PurePosixPath
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.commands.certify.scaffold.databases import is_database_directory
+from swarmdrill._internal.commands.certify.scaffold.draft import is_data_path
+from swarmdrill._internal.pipeline.backup_services.recognition import DUMP_COMMAND, BackupService, read_commands
+from swarmdrill._internal.pipeline.backup_services.tool_settings import UNREADABLE
+from swarmdrill._internal.pipeline.stacks import binds, placement
+from swarmdrill._internal.pipeline.stacks.stack_service import NodeMount, StackService
+
+_SWARM_STATE = PurePosixPath("/var/lib/docker/swarm")
+_DATABASE_WORD = re.compile("db|database|sql|pg|postg|maria|mongo|redis|dump")
+_CONFIGURATION = re.compile("/(etc/|usr/local/(etc|bin)|docker-entrypoint).*")
+
+
+@dataclass(eq=False)
+class Store:
+    """A volume or bind mount that holds data. Its `users` are the services, other than backups, that mount it."""
+
+    mount: NodeMount
+    users: list[StackService] = field(default_factory=list)
+    database: StackService | None = None  # the server whose files it holds
+
+    @property
+    def name(self) -> str:
+        return self.mount.volume or binds.path_to_entry(str(self.mount.path), Path())
+
+
+@dataclass(frozen=True)
+class Copy:
+    """The part of a store that a backup reads at `source` in its container, and that is at `path` on the node."""
+
+    store: Store
+    source: PurePosixPath
+    path: PurePosixPath
+
+
+@dataclass(frozen=True)
+class Coverage:
+    backup: BackupService
+    copies: Sequence[Copy]
+    databases: Sequence[StackService]  # those that the tool dumps
+    hooked_databases: Sequence[StackService]  # those that the user's own command dumps for the tool
+
+
+def list_stores(
+    applications: Sequence[StackService], backups: Sequence[BackupService], databases: Sequence[StackService]
+) -> list[Store]:
+    stores: dict[PurePosixPath, Store] = {}
+    # A tool's settings can show that a service is a database, although its image does not.
+    others = {each for backup in backups for each in _dumped_by(backup, applications, databases)} - {*databases}
+    for service in applications:
+        for mount in filter(_may_hold_data, service.mounts):
+            store = stores.setdefault(mount.path, Store(mount))
+            store.users.append(service)
+            holds_database = service in databases and is_database_directory(service.model, str(mount.target))
+            if holds_database or (service in others and not mount.read_only):
+                store.database = service
+    for backup in backups:  # a source may belong to a stack that was not named
+        for _, mount in _mounted_sources(backup):
+            is_known = any(each.is_relative_to(mount.path) or mount.path.is_relative_to(each) for each in stores)
+            if not is_known and _may_hold_data(mount) and (backup.settings or mount.read_only):
+                stores[mount.path] = Store(mount)
+    return list(stores.values())
+
+
+def find_coverage(backup: BackupService, stores: Sequence[Store], services: Sequence[StackService]) -> Coverage:
+    """Return what a backup saves. An unknown tool is taken to save all that it mounts, and each database it names."""
+    copies = []
+    for source, mount in _mounted_sources(backup):
+        path = mount.path_of(source)
+        for store in stores:
+            if store.mount.path.is_relative_to(path):
+                copies.append(Copy(store, source / store.mount.path.relative_to(path), store.mount.path))
+            elif path.is_relative_to(store.mount.path):
+                copies.append(Copy(store, source, path))
+    databases = list(dict.fromkeys(each.database for each in stores if each.database))
+    texts = [read_commands(backup.service), *backup.service.environment.values()]
+    if not backup.settings:
+        # Its host may be in a missing env file, or in the image.
+        dumps = DUMP_COMMAND.search(texts[0]) or _DATABASE_WORD.search(f"{backup.service.key} {backup.service.image}")
+        return Coverage(backup, copies, _named_in(texts, databases, backup) or (databases if dumps else []), ())
+    dumped = _dumped_by(backup, services, databases)
+    texts += [text for file in backup.settings.config_files for text in file.texts.values()]
+    hooked = _named_in([each for each in texts if DUMP_COMMAND.search(each)], databases, backup)
+    hooked += [each for each in databases if any(map(DUMP_COMMAND.search, each.labels.values()))]
+    return Coverage(backup, copies, dumped, [each for each in databases if each in hooked and each not in dumped])
+
+
+def find_unsaved(coverages: Sequence[Coverage], stores: Sequence[Store]) -> list[Store]:
+    copied = {copy.store for each in coverages for copy in each.copies}
+    dumped = {database for each in coverages for database in (*each.databases, *each.hooked_databases)}
+    return [each for each in stores if each not in copied and each.database not in dumped]
+
+
+def describe_gaps(coverages: Sequence[Coverage], stores: Sequence[Store]) -> Iterator[Message]:
+    """Yield each thing that the backups leave out."""
+    if unsaved := find_unsaved(coverages, stores):
+        yield message("{names:,}: neither mounted as a source nor dumped", names=[each.name for each in unsaved])
+    for store in stores:
+        copies = [(each.backup.service, copy) for each in coverages for copy in each.copies if copy.store is store]
+        if not copies or any(store.database in each.databases for each in coverages):
+            continue
+        if all(copy.path != store.mount.path for _, copy in copies):
+            parts = [str(copy.path.relative_to(store.mount.path)) for _, copy in copies]
+            yield message("{name}: everything except {parts:,}", name=store.name, parts=parts)
+        apart = [user.name for user in store.users if not any(_runs_beside(backup, user) for backup, _ in copies)]
+        if apart and not store.mount.is_remote:
+            yield message(
+                "{name} on nodes where {backup} does not run: no constraint keeps it beside {services:,}",
+                name=store.name,
+                backup=copies[0][0].name,
+                services=list(dict.fromkeys(apart)),
+            )
+    sources = (mount.path_of(source) for each in coverages for source, mount in _mounted_sources(each.backup))
+    if any(_SWARM_STATE.is_relative_to(each) for each in sources):
+        yield message("a consistent swarm state, with its secrets and configs: it is copied while Docker runs")
+    else:
+        yield message("the swarm state, with its secrets and configs")
+
+
+def _may_hold_data(mount: NodeMount) -> bool:
+    """Return whether a mount is neither part of the node's system, nor configuration that comes with the project."""
+    if mount.volume:
+        return True
+    if mount.path.is_relative_to(Path.cwd()):
+        is_file = not binds.bind_entry(str(mount.path), str(mount.target), Path()).endswith("/")
+        is_database = mount.path.suffix in (".db", ".sqlite", ".sqlite3")
+        return not (mount.read_only or _CONFIGURATION.fullmatch(str(mount.target)) or (is_file and not is_database))
+    return is_data_path(str(mount.path))
+
+
+def _mounted_sources(backup: BackupService) -> Iterator[tuple[PurePosixPath, NodeMount]]:
+    """Yield each path in the container that is saved and comes from a mount."""
+    settings, service = backup.settings, backup.service
+    if not settings or settings.lacks_config:
+        yield from ((each.target, each) for each in service.mounts)
+        return
+    for value in settings.read(settings.tool.sources):
+        source = PurePosixPath("/", value.text.removesuffix("/*"))
+        if mount := service.mount_at(source):
+            yield source, mount
+        for each in service.mounts:
+            if each != mount and (source in each.target.parents or fnmatchcase(str(each.target), str(source))):
+                yield each.target, each
+
+
+def _dumped_by(
+    backup: BackupService, services: Sequence[StackService], databases: Sequence[StackService]
+) -> Sequence[StackService]:
+    """Return the services that a known tool dumps. If its host is in a secret, assume all `databases`."""
+    hosts = [each.text for each in backup.settings.read(backup.settings.tool.database_hosts)] if backup.settings else []
+    return databases if UNREADABLE in hosts else _named_in(hosts, services, backup)
+
+
+def _named_in(texts: Sequence[str], services: Sequence[StackService], backup: BackupService) -> list[StackService]:
+    """Return the services that the texts name. A short name means the service in the backup's own stack, if any."""
+    own_keys = backup.service.stack.services.keys()
+    return [
+        each
+        for each in services
+        if any(map(each.is_named_in, texts))
+        if each.stack is backup.service.stack or each.key not in own_keys or any(each.name in text for text in texts)
+    ]
+
+
+def _runs_beside(backup: StackService, user: StackService) -> bool:
+    """Return whether their constraints put a task of the backup on each node that the other service can run on."""
+    required = {each for each in placement.constraints_of(backup.model) if each.key != "node.platform.os"}
+    if placement.is_global(backup.model) and required <= {*placement.constraints_of(user.model)}:
+        return True
+    shared = {*placement.host_selectors(backup.model)} & {*placement.host_selectors(user.model)}
+    has_one_task = not placement.is_global(user.model) and user.model.get("deploy", {}).get("replicas", 1) <= 1
+    # A label is taken to select one node, unless the service has several tasks.
+    return any(has_one_task or ".labels." not in each.key for each in shared)

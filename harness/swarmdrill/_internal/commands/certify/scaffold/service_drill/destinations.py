@@ -1,0 +1,229 @@
+"""Find where each backup service writes, and choose what stands for that place in the lab."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.lab.servers import s3, sftp
+from swarmdrill._internal.pipeline.backup_services.recognition import BACKUP_WORD, BackupService, read_commands
+from swarmdrill._internal.pipeline.backup_services.tool_files import Remote, Setting
+from swarmdrill._internal.pipeline.backup_services.tool_settings import ToolSettings, Value
+from swarmdrill._internal.pipeline.data.declared import why_bind_unsupported
+from swarmdrill._internal.pipeline.stacks.stack_service import NodeMount, StackService
+
+# No name below .test exists on the internet (RFC 6761), so even an open lab reaches no real server.
+_HOSTS = {"s3": "s3.swarmdrill.test", "sftp": "sftp.swarmdrill.test"}
+_SFTP_USER = "backup"
+DOWNLOADS = "/tmp/downloaded-backups"
+_STORAGE_WORD = re.compile("archive|repo|dest|target|snapshot|export", re.I)
+_SETTINGS_WORD = re.compile(r"cache|conf|source|script|/etc/|/\.|\.\w+$|\blogs?\b", re.I)
+
+
+@dataclass(frozen=True)
+class Destination:
+    """How the restore reaches a backup."""
+
+    expression: str = ""  # for a shell in the container; empty if the tool cannot read from there
+    download: str = ""  # a command that first copies it to DOWNLOADS on a node
+
+
+def fill_in(template: str, **values: str) -> str:
+    """Replace each @name@ in a text from a tool's file."""
+    return re.sub(f"@({'|'.join(values)})@", lambda match: values[match[1]], template)
+
+
+class Destinations:
+    """Collects the destinations of all backup services, as sections of the drill and `notes` for the user."""
+
+    def __init__(self, services: Sequence[StackService], applications: Sequence[StackService]) -> None:
+        self._services, self._applications = services, applications
+        self._remote_numbers: dict[str, int] = {}  # services that share a real destination share the lab's
+        self.kept: dict[PurePosixPath, str] = {}  # the entries of `keep`, by their path on a production node
+        self.replaced: dict[PurePosixPath, str] = {}  # the lab's directories that replace mounts
+        self.servers: dict[str, Any] = {}
+        self.redirect: dict[str, dict[str, Any]] = {}
+        self.client_packages: set[str] = set()
+        self.node_packages: set[str] = set()
+        self.notes: list[Message] = []
+
+    def holds(self, path: PurePosixPath) -> bool:
+        return any(path.is_relative_to(each) for each in (*self.kept, *self.replaced))
+
+    def add(self, backup: BackupService) -> Destination:
+        """Provide all of a service's destinations, and return the one to restore from."""
+        if not backup.settings or backup.settings.lacks_config:
+            self._guess(backup.service)
+            return Destination()
+        remote = self._add_storage_services(backup.settings) or self._add_remotes(backup.settings)
+        local = self._add_directories(backup.settings, is_optional=bool(remote))
+        return next(iter(local + remote), Destination())
+
+    def _add_directories(self, settings: ToolSettings, *, is_optional: bool) -> list[Destination]:
+        found, service = [], settings.service
+        for value in settings.read(settings.tool.directory):
+            path = PurePosixPath(_part(settings.tool.directory, value, "directory") or value.text)
+            mount = service.mount_at(path)
+            if not mount and is_optional:
+                continue
+            if not mount:
+                text = message(
+                    "{name} mounts nothing at its destination, so its backups are lost when its task is replaced.",
+                    name=service.name,
+                )
+                self.notes.append(text)
+            elif self._is_inside_data(mount.path_of(path)):
+                text = message(
+                    "{name} stores its backups inside the application's data, so they are lost together.",
+                    name=service.name,
+                )
+                self.notes.append(text)
+            else:
+                self._keep(service, mount, mount.path_of(path))
+            found.append(Destination(value.expression))
+        return found
+
+    def _is_inside_data(self, path: PurePosixPath) -> bool:
+        mounts = (mount for each in self._applications for mount in each.mounts if not mount.read_only)
+        return any(
+            path.is_relative_to(each.path) and _is_storage(each) and not _is_for_backups(each) for each in mounts
+        )
+
+    def _keep(self, service: StackService, mount: NodeMount, path: PurePosixPath) -> None:
+        """Keep `path`, which is in the mount. Replace a mount that no lab has, or whose path depends on this host."""
+        has_variable = any(each and each in str(mount.path) for each in _path_variables(service))
+        is_host_specific = not mount.volume and (mount.path.is_relative_to(Path.cwd()) or has_variable)
+        other_paths = (each.path for application in self._applications for each in application.mounts)
+        holds_other_data = any(mount.path in each.parents for each in other_paths)
+        if (mount.is_remote or is_host_specific) and not holds_other_data:
+            self.kept[mount.path] = self._replace(mount.path)
+        elif holds_other_data or not _is_storage(mount):
+            self.kept[path] = str(path)
+        else:
+            self.kept[mount.path] = mount.volume or str(mount.path)
+
+    def _replace(self, path: PurePosixPath) -> str:
+        directory = self.replaced.setdefault(path, f"/srv/lab-backups-{len(self.replaced) + 1}")
+        for service in self._services:
+            for mount in service.mounts:
+                if mount.path == path:
+                    self.redirect.setdefault(service.name, {}).setdefault("binds", {})[str(mount.target)] = directory
+        return directory
+
+    def _add_storage_services(self, settings: ToolSettings) -> list[Destination]:
+        """Keep the data of a destination that is itself a service of the stacks, such as MinIO."""
+        found, tool = [], settings.tool
+        for value in settings.read(tool.endpoint):
+            address = _part(tool.endpoint, value, "address") or value.text
+            host = re.split("[:/]", re.sub(r"^(\w*:?//)?([^/]*@)?", "", address))[0]
+            for server in (each for each in self._applications if each.is_named_in(host)):
+                for mount in server.mounts:
+                    if not mount.read_only and _is_storage(mount) and not _SETTINGS_WORD.search(str(mount.target)):
+                        self._keep(server, mount, mount.path)
+                text = message(
+                    "{name} stores its backups in {server}, on the same swarm. The drill spares that service's data.",
+                    name=settings.service.name,
+                    server=server.name,
+                )
+                self.notes.append(text)
+                found.append(Destination("" if any(each.download for each in tool.remotes) else value.expression))
+        return found
+
+    def _add_remotes(self, settings: ToolSettings) -> list[Destination]:
+        remotes: dict[Value, Remote] = {}
+        for remote in settings.tool.remotes:
+            for value in settings.read(remote):
+                remotes.setdefault(value, remote)
+        found, redirected = [], []
+        for value, remote in remotes.items():
+            if not (remote.environment and remote in redirected):  # its variables can name only one place
+                redirected.append(remote)
+                found.append(self._add_remote(settings, remote, value))
+        return found
+
+    def _add_remote(self, settings: ToolSettings, remote: Remote, value: Value) -> Destination:
+        number = self._remote_numbers.setdefault(value.text, len(self._remote_numbers) + 1)
+        host, path = _HOSTS[remote.server], f"backups-{number}"
+        if remote.server == "s3":
+            paths = self.servers.setdefault("s3", {"endpoint": f"http://{host}", "buckets": []})["buckets"]
+            download = f"rclone copy --s3-env-auth --s3-provider=Other --s3-endpoint=http://{host} :s3:{path}"
+            self.node_packages |= {"rclone"} if remote.download else set()
+        else:
+            path = _part(remote, value, "directory") or f"/srv/{path}"
+            paths = self.servers.setdefault("sftp", {"host": host, "directories": []})["directories"]
+            download = f"scp -rp {host}:{path}"
+        if path not in paths and path.strip("./"):
+            paths.append(path)
+        self.client_packages.update(remote.packages)
+        self._redirect(settings, remote, path)
+        return Destination(DOWNLOADS, f"{download} {DOWNLOADS}") if remote.download else Destination(value.expression)
+
+    def _redirect(self, settings: ToolSettings, remote: Remote, path: str) -> None:
+        """Give the service the lab's address and credentials, and remove its own."""
+        service, credentials = settings.service, settings.tool.credentials
+        values = {"host": _HOSTS[remote.server], "path": path, "user": _SFTP_USER, "key_file": sftp.CONTAINER_KEY}
+        values |= {"access_key": s3.DEFAULT_ACCESS_KEY, "secret_key": s3.DEFAULT_SECRET_KEY}
+        entry = self.redirect.setdefault(service.name, {})
+        environment = entry.setdefault("environment", {})
+        environment |= {name: fill_in(text, **values) for name, text in remote.environment.items()}
+        entry["unset"] = [
+            name
+            for name in sorted(service.environment.keys() - environment.keys())
+            if name.removesuffix("_FILE") in environment or (credentials and credentials.fullmatch(name))
+        ]
+        if remote.server == "sftp":
+            entry["sftp"] = True
+        text = message(
+            "In the lab, {name} uses the lab's {server} server instead of its real destination.",
+            name=service.name,
+            server=remote.server.upper(),
+        )
+        self.notes.append(text)
+
+    def _guess(self, service: StackService) -> None:
+        """Keep the writable mounts of an unknown tool that are named like a place for backups, or get its output."""
+        application_paths = [
+            mount.path
+            for each in self._applications
+            for mount in each.mounts
+            if not mount.read_only and not _is_for_backups(mount)
+        ]
+        commands, has_destination = read_commands(service), False
+        for mount in service.mounts:
+            holds_data = any(each.is_relative_to(mount.path) for each in application_paths)
+            if mount.read_only or holds_data or not _is_storage(mount) or _SETTINGS_WORD.search(str(mount.target)):
+                continue
+            gets_output = re.search(rf"(>|f |--\w+[= ]) *[\"']?{re.escape(str(mount.target))}/", commands)
+            if _is_for_backups(mount) or gets_output or _STORAGE_WORD.search(mount.target.name):
+                self._keep(service, mount, mount.path)
+                has_destination = True
+        if not has_destination:
+            text = message(
+                "The destination of {name} is unknown. Add it to `keep`, or a remote one to `servers` and `redirect`.",
+                name=service.name,
+            )
+            self.notes.append(text)
+
+
+def _part(setting: Setting, value: Value, group: str) -> str:
+    match = setting.matches.fullmatch(value.text)
+    return match.groupdict("").get(group, "") if match else ""
+
+
+def _path_variables(service: StackService) -> list[str]:
+    """Return the values of the variables that a service's mounts use."""
+    key_path = ("services", service.key, "volumes")
+    texts = " ".join(text for file in service.stack.sources for text in file.texts_under(key_path))
+    return [service.stack.variables.get(name, "") for name in re.findall(r"\$\{?(\w+)", texts)]
+
+
+def _is_storage(mount: NodeMount) -> bool:
+    return bool(mount.volume) or not why_bind_unsupported(str(mount.path))
+
+
+def _is_for_backups(mount: NodeMount) -> bool:
+    source = mount.volume.partition("_")[2] or mount.path.name
+    names = f"{source} {mount.target.name}"
+    return bool(BACKUP_WORD.search(names) or re.search("restic|borg|restore", names))

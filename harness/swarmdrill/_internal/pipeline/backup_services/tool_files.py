@@ -1,0 +1,69 @@
+"""Define and read the files in `tools`. Each describes one backup tool, as docs/backup-services.md explains."""
+
+import re
+import tomllib
+from functools import cache
+from importlib.resources import files
+from typing import Literal
+
+from pydantic import BaseModel, ConfigDict
+
+
+class _Section(BaseModel):
+    model_config = ConfigDict(extra="forbid", frozen=True)
+
+
+class Setting(_Section):
+    """The places in which a tool looks for one of its settings."""
+
+    variables: re.Pattern[str] | None = None  # the names of environment variables; NAME_FILE counts as NAME
+    keys: re.Pattern[str] | None = None  # dotted paths in the configuration files, without list indexes
+    default: str = ""
+    matches: re.Pattern[str] = re.compile("(?s).+")  # other values are disregarded
+    is_list: bool = False  # a variable holds several values, between spaces
+
+
+class Remote(Setting):
+    """A kind of remote destination. If `matches` has the group `directory`, the SFTP server gets that directory."""
+
+    server: Literal["s3", "sftp"]
+    environment: dict[str, str] = {}  # directs the tool to the lab's server
+    packages: tuple[str, ...] = ()  # what that server needs
+    download: bool = False  # the tool can only upload, so the restore first fetches the files
+
+
+class Commands(_Section):
+    """Shell commands for the tool's container."""
+
+    prelude: str = ""  # precedes each of the others
+    initialize: str = ""
+    backup: str = ""
+    extract: str = ""  # unpacks the newest backup below @staging@, and changes nothing else
+    load: str = ""  # loads the dumps into their databases
+
+
+class Tool(_Section):
+    name: str
+    manual: str
+    images: re.Pattern[str]  # the end of an image's name, without its tag
+    signature: frozenset[str] = frozenset()  # variables that together identify a rebuilt image of any name
+    job_label: str = ""  # makes the tool a scheduler, which starts the services that have this label
+    config_files: tuple[str, ...] = ()  # patterns of YAML files in the container
+    caches: tuple[str, ...] = ()  # the image's volumes that need no backup
+    credentials: re.Pattern[str] | None = None  # the variables that select or open a remote destination
+    maintenance: Setting = Setting()  # if set, the service only prunes or checks
+    sources: Setting = Setting()
+    database_hosts: Setting = Setting()
+    directory: Setting = Setting()  # the local destination
+    endpoint: Setting = Setting()  # the address of a remote destination, which may be a service of the stack
+    remotes: tuple[Remote, ...] = ()  # the first that matches a value applies
+    undrafted: tuple[Setting, ...] = ()  # settings for which the restore commands do not work
+    undrafted_mounts: tuple[str, ...] = ()  # directories with settings that are not read
+    commands: Commands = Commands()
+
+
+@cache
+def load_tools() -> tuple[Tool, ...]:
+    paths = sorted((files(__package__) / "tools").iterdir(), key=lambda each: each.name)
+    texts = (each.read_text(encoding="utf-8") for each in paths if each.name.endswith(".toml"))
+    return tuple(Tool.model_validate(tomllib.loads(text)) for text in texts)

@@ -1,0 +1,70 @@
+"""Look up a backup tool's settings in a service's environment and configuration files."""
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+
+from swarmdrill._internal.base.documents.yaml_file import YamlFile, read_yaml
+from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.pipeline.backup_services.tool_files import Setting, Tool
+from swarmdrill._internal.pipeline.request.variables import interpolate
+from swarmdrill._internal.pipeline.stacks.stack_service import StackService, read_if_text
+
+UNREADABLE = "?"  # stands for a value in a file that the project lacks, such as an external secret
+
+
+@dataclass(frozen=True)
+class Value:
+    """A setting's `text`, which may be private. A drill has only its `expression`, for a shell in the container."""
+
+    name: str  # of the variable or key; empty for a default
+    text: str
+    expression: str
+
+
+@dataclass(frozen=True)
+class ToolSettings:
+    tool: Tool
+    service: StackService
+
+    @cached_property
+    def config_files(self) -> list[YamlFile]:
+        parsed = []
+        for pattern in self.tool.config_files:
+            for path in self.service.project_files(pattern):
+                with suppress(UsageProblem):
+                    parsed.append(read_yaml(path))
+        return parsed
+
+    @property
+    def lacks_config(self) -> bool:
+        return bool(self.tool.config_files) and not self.config_files
+
+    def read(self, setting: Setting) -> list[Value]:
+        values = [*self._from_environment(setting), *self._from_files(setting)]
+        if setting.default and not values:
+            values = [Value("", setting.default, setting.default)]
+        return [each for each in values if setting.matches.fullmatch(each.text)]
+
+    def _from_environment(self, setting: Setting) -> Iterator[Value]:
+        if not setting.variables:
+            return
+        for name, text in self.service.environment.items():
+            if setting.variables.fullmatch(name):
+                words = re.split(r"(?<!\\)\s+", text) if setting.is_list else [text]
+                yield from (Value(name, word.replace("\\ ", " "), f"${name}") for word in words)
+            elif text and setting.variables.fullmatch(name.removesuffix("_FILE")):
+                content = "".join(map(read_if_text, self.service.project_files(text))).strip()
+                yield Value(name, content or UNREADABLE, f'$(cat "${name}")')
+
+    def _from_files(self, setting: Setting) -> Iterator[Value]:
+        if not setting.keys:
+            return
+        for file in self.config_files:
+            for key_path, text in file.texts.items():
+                name = ".".join(key for key in key_path if isinstance(key, str))
+                if setting.keys.fullmatch(name):
+                    expression = re.sub(r'(["`\\]|\$(?!\{))', r"\\\1", text)
+                    yield Value(name, interpolate(text, self.service.environment) or UNREADABLE, expression)

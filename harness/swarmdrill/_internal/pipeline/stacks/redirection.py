@@ -1,0 +1,65 @@
+"""Apply the drill's `redirect` section to its stacks."""
+
+from collections.abc import Iterator, Mapping
+from pathlib import PurePosixPath
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.lab.servers import sftp
+from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
+from swarmdrill._internal.pipeline.request.redirects import Redirect
+from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack
+from swarmdrill._internal.pipeline.stacks.stack_service import StackService, list_services
+
+
+def redirect_services(drill: Drill, stack_name: str, stack: ResolvedStack) -> None:
+    """Change a stack's model in place."""
+    for name, redirect in drill.redirect.items():
+        for service in list_services({stack_name: stack}):
+            if name in (service.name, service.key):
+                _apply(redirect, service)
+
+
+def find_redirect_errors(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) -> Iterator[Message]:
+    services = list_services(stacks)
+    for name, redirect in drill.drill.redirect.items():
+        matches = [each for each in services if name in (each.name, each.key)]
+        if len(matches) != 1:
+            text = message("Name one of these services: {names:,}", names=[each.name for each in matches or services])
+            yield drill.file.error_at(("redirect", name), text).message
+        if redirect.sftp and not drill.drill.servers.sftp:
+            yield drill.file.error_at(("redirect", name, "sftp"), message("This needs servers.sftp.")).message
+
+
+def describe_redirects(drill: Drill) -> Iterator[Message]:
+    """Yield a substitution for each change. None has a variable's value."""
+    for name, redirect in drill.redirect.items():
+        yield from (message("{names:,}: {change}", names=[name], change=each) for each in _describe(redirect))
+
+
+def _describe(redirect: Redirect) -> Iterator[Message]:
+    if redirect.unset:
+        yield message("these variables are removed: {names:,}", names=redirect.unset)
+    if redirect.environment:
+        yield message("these variables have the lab's values: {names:,}", names=list(redirect.environment))
+    for target, source in redirect.binds.items():
+        yield message("the node's {source} is mounted at {target}", source=source, target=target)
+    if redirect.sftp:
+        yield message("ssh connects to the lab's SFTP server, with the lab's key")
+
+
+def _apply(redirect: Redirect, service: StackService) -> None:
+    if redirect.unset or redirect.environment:
+        remaining = {name: value for name, value in service.environment.items() if name not in redirect.unset}
+        service.model["environment"] = remaining | redirect.environment
+        service.model.pop("env_file", None)  # Docker would read the removed variables from it again
+    for target, source in redirect.binds.items():
+        _mount(service, source, target)
+    if redirect.sftp:
+        _mount(service, sftp.CONTAINER_KEY, sftp.CONTAINER_KEY)
+        _mount(service, sftp.CONTAINER_SSH, "/usr/local/bin/ssh")
+
+
+def _mount(service: StackService, source: str, target: str) -> None:
+    mounts = service.model.get("volumes") or ()
+    others = [each for each in mounts if PurePosixPath(each.get("target", "")) != PurePosixPath(target)]
+    service.model["volumes"] = [*others, {"type": "bind", "source": source, "target": target}]

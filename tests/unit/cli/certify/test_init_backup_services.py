@@ -1,0 +1,301 @@
+"""`swarmdrill init` finds the backup that a stack already has, and drafts a drill for it."""
+
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+
+from swarmdrill._internal.base.errors import ExitStatus
+from swarmdrill._internal.cli.main import main
+from swarmdrill._internal.pipeline.backup_services import recognition
+from swarmdrill._internal.pipeline.backup_services.tool_files import Tool
+from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.pipeline.stacks.loading import load_stack
+
+DRAFT = Path("drill-backup-service.yaml")
+CHECK = ["certify", "--check", "--publish-as-host"]
+WEB = {"image": "nginx", "volumes": ["uploads:/uploads"]}
+DB = {"image": "postgres:17", "volumes": ["rows:/var/lib/postgresql/data"]}
+OFFEN = {"image": "offen/docker-volume-backup:v2", "volumes": ["uploads:/backup/uploads:ro", "vault:/archive"]}
+RESTIC = {"image": "mazzolino/restic", "volumes": ["uploads:/data:ro", "vault:/mnt/restic"]}
+DUMPER = {
+    "image": "prodrigestivill/postgres-backup-local:17",
+    "environment": ["POSTGRES_HOST=tasks.shop_db"],
+    "volumes": ["vault:/backups"],
+}
+BORGMATIC = {"image": "b3vis/borgmatic", "volumes": ["uploads:/mnt/source:ro", "./conf:/etc/borgmatic.d"]}
+CRON_JOB = {"replicas": 0, "labels": ["swarm.cronjob.enable=true"], "restart_policy": {"condition": "none"}}
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("pytest.toml").write_text("[pytest]\n")
+
+
+@pytest.fixture
+def init(capsys):
+    """Return a function that runs `init` on a stack of the given services, and returns its output."""
+
+    def run(*options, vault=None, **services):
+        volumes = {"uploads": {}, "rows": {}, "vault": vault or {}}
+        Path("compose.yaml").write_text(yaml.safe_dump({"services": services, "volumes": volumes}))
+        assert main(["init", *options]) == ExitStatus.GOOD
+        return capsys.readouterr().out
+
+    return run
+
+
+def drill():
+    return read_drill(DRAFT).drill
+
+
+def lab_service(key):
+    return load_stack(read_drill(DRAFT), drill().all_stacks[0], {}).services[key]
+
+
+def placed(service, *constraints, **deploy):
+    return service | {"deploy": {"placement": {"constraints": list(constraints)}, **deploy}}
+
+
+def write_borgmatic_config(text):
+    Path("conf").mkdir()
+    Path("conf/config.yaml").write_text(text)
+
+
+@pytest.mark.parametrize(
+    ("service", "tool", "left_out"),
+    [
+        (OFFEN, "offen/docker-volume-backup", "app_rows"),
+        (RESTIC | {"image": "mirror.example.com:5000/mazzolino/restic:1"}, "resticker", "app_rows"),
+        (DUMPER, "postgres-backup-local", "app_uploads"),
+        (
+            {
+                "image": "ours/backup",
+                "environment": {"DB01_TYPE": "pgsql", "DB01_HOST": "db"},
+                "volumes": ["vault:/backup"],
+            },
+            "tiredofit/db-backup",
+            "app_uploads",
+        ),
+    ],
+)
+def test_a_known_tool_gets_a_complete_drill_beside_the_ordinary_one(init, service, tool, left_out):
+    output = init(web=WEB, db=DB, nightly=service)
+    assert output.startswith(f"Found a backup: app_nightly runs {tool}.")
+    assert f"- {left_out}: neither" in output
+    assert "- the swarm state" in output
+    assert drill().lab.is_isolated
+    assert drill().keep == ["app_vault"]
+    assert left_out in drill().data.volumes  # so that its loss fails the drill
+    assert "app_vault" not in drill().data.volumes
+    assert drill().data.databases[0].service == "app_db"
+    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.GOOD
+    assert "swarm-backup" in read_drill(Path("drill.yaml")).drill.backup[0].run
+
+
+def test_a_new_tool_needs_only_its_file(init, monkeypatch):
+    settings = {"sources": {"default": "/data"}, "directory": {"default": "/mnt/restic"}}
+    commands = {"backup": "save", "extract": "unpack @destination@ @staging@"}
+    tool = Tool.model_validate({"name": "saver", "manual": "", "images": "saver", "commands": commands, **settings})
+    monkeypatch.setattr(recognition, "load_tools", lambda: [tool])
+    init(web=WEB, nightly=RESTIC | {"image": "ours/saver"})
+    assert drill().backup[0].run == "save"
+    assert "unpack /mnt/restic /tmp/restore" in drill().restore[0].run
+
+
+@pytest.mark.parametrize(
+    ("service", "variables", "server"),
+    [
+        (RESTIC, "RESTIC_REPOSITORY=b2:real:/x B2_ACCOUNT_KEY=real", "s3"),
+        (RESTIC, "RESTIC_REPOSITORY=rest:https://db:real@192.0.2.1/db", "s3"),
+        (RESTIC, "RESTIC_REPOSITORY_FILE=/run/secrets/real AWS_SECRET_ACCESS_KEY=real", "s3"),
+        (RESTIC, "RESTIC_REPOSITORY=sftp:real@192.0.2.1:/x", "sftp"),
+        (OFFEN, "AWS_S3_BUCKET_NAME=real AWS_SECRET_ACCESS_KEY_FILE=/run/secrets/real WEBDAV_URL=real", "s3"),
+        (OFFEN, "SSH_HOST_NAME=real SSH_PASSWORD=real", "sftp"),
+    ],
+)
+def test_a_remote_destination_and_its_credentials_are_replaced(init, service, variables, server):
+    Path("backup.env").write_text("\n".join(["TZ=UTC", *variables.split()]))
+    service = service | {"env_file": "backup.env", "volumes": service["volumes"][:1]}
+    init(web=WEB, db=DB, nightly=service, prune=service)
+    assert list(drill().servers.endpoints) == [server]
+    assert [each.service for each in drill().backup] == ["app_nightly"]
+    assert "real" not in drill().model_dump_json()
+    for model in map(lab_service, ("nightly", "prune")):
+        assert "env_file" not in model
+        assert "real" not in str(model["environment"])
+        assert model["environment"]["TZ"] == "UTC"
+
+
+def test_a_destination_in_the_stack_is_kept(init):
+    nightly = RESTIC | {"environment": ["RESTIC_REPOSITORY=s3:http://minio:9000/x"], "volumes": ["uploads:/data"]}
+    init(web=WEB, minio={"image": "minio/minio", "volumes": ["vault:/data"]}, nightly=nightly)
+    assert (drill().keep, drill().data.volumes, drill().redirect) == (["app_vault"], ["app_uploads"], {})
+
+
+@pytest.mark.parametrize("source", ["vault", "./dumps", "${ROOT}/dumps"])
+def test_a_destination_on_nfs_or_with_a_path_of_this_host_becomes_a_lab_directory(init, source, monkeypatch, capsys):
+    monkeypatch.setenv("ROOT", "/srv/private")
+    nfs = {"driver_opts": {"type": "nfs", "o": "addr=192.0.2.1", "device": ":/x"}}
+    init(db=DB, nightly=DUMPER | {"volumes": [f"{source}:/backups"]}, vault=nfs)
+    assert drill().keep == [lab_service("nightly")["volumes"][0]["source"]] == ["/srv/lab-backups-1"]
+    assert not drill().data.binds
+    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.GOOD
+    assert "does not check" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("mounts", "note"), [([], "mounts nothing"), (["rows:/backups"], "lost together")])
+def test_an_unsafe_destination_is_named_and_not_spared(init, mounts, note):
+    assert note in init(db=DB, nightly=DUMPER | {"volumes": mounts})
+    assert not drill().keep
+
+
+@pytest.mark.parametrize(
+    "config",
+    [
+        "source_directories: [/mnt/source]\nrepositories: [{path: 'ssh://u@192.0.2.1:23/./shop'}]\n"
+        "postgresql_databases: [{name: all, hostname: db}]",
+        "location: {source_directories: [/mnt], repositories: ['u@vault.example.com:shop']}\n"
+        "hooks: {postgresql_databases: [{name: all, hostname: db}]}",
+    ],
+)
+def test_borgmatic_is_read_from_its_configuration(init, config):
+    write_borgmatic_config(config)
+    assert "It saves app_uploads, app_db." in init(web=WEB, db=DB, nightly=BORGMATIC)
+    assert drill().servers.sftp.directories == ["shop"]
+    assert drill().data.volumes == ["app_uploads"]  # a loaded dump has other files
+    assert "/usr/local/bin/ssh" in [each["target"] for each in lab_service("nightly")["volumes"]]
+    assert [each.name.split()[0] for each in drill().restore[:2]] == ["extract", "stop"]
+
+
+def test_a_broken_configuration_leaves_the_restore_blank(init):
+    write_borgmatic_config("{")
+    assert re.search(r"(?s)cannot be read.*fill in the command that restores", init(web=WEB, nightly=BORGMATIC))
+
+
+@pytest.mark.parametrize(
+    ("web", "nightly", "has_gap"),
+    [
+        (WEB, RESTIC, True),
+        (placed(WEB, "node.role==manager"), placed(RESTIC, "node.role==manager"), True),
+        (placed(WEB, "node.hostname==a"), placed(RESTIC, "node.hostname==b"), True),
+        (placed(WEB, "node.hostname==a"), placed(RESTIC, "node.hostname == a"), False),
+        (WEB, placed(RESTIC, "node.role==manager", mode="global"), True),
+        (WEB, placed(RESTIC | {"volumes": ["/var/lib/docker/volumes:/data:ro"]}, mode="global"), False),
+    ],
+)
+def test_data_on_nodes_without_the_backup_is_named(init, web, nightly, has_gap):
+    output = init(web=web, nightly=nightly)
+    assert "It saves app_uploads." in output
+    assert ("app_uploads on nodes where app_nightly does not run" in output) == has_gap
+
+
+@pytest.mark.parametrize(
+    "service",
+    [
+        {"image": "ours/pg-backup-s3"},
+        {"image": "jareware/docker-volume-backup"},
+        {"image": "postgres", "command": "sh -c 'while sleep 1d; do pg_dump -h db > /dump/x; done'"},
+    ],
+)
+def test_an_unknown_backup_has_two_lines_to_fill_in(init, service, capsys):
+    output = init(db=DB, nightly=service | {"volumes": ["vault:/dump"]})
+    assert output.startswith("app_nightly looks like a backup")
+    places = re.findall(rf"({DRAFT}:\d+): fill in", output)
+    assert len(places) == 2
+    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.BAD_REQUEST
+    assert places[0] in capsys.readouterr().err
+    DRAFT.write_text(DRAFT.read_text().replace("# FILL IN", "command"))
+    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.GOOD
+    assert drill().keep == ["app_vault"]
+
+
+def test_a_scheduled_job_is_started_and_needs_only_its_restore(init):
+    job = {"image": "postgres", "command": "pg_dump -h db -f /out/x", "volumes": ["vault:/out"], "deploy": CRON_JOB}
+    assert init(db=DB, nightly=job).startswith("Found a backup: swarm-cronjob starts app_nightly.")
+    assert DRAFT.read_text().count("FILL IN") == 1
+    assert yaml.safe_load(DRAFT.read_text())["keep"] == ["app_vault"]
+
+
+def test_look_alikes_are_no_backup(init):
+    services = {
+        "scheduler": {"image": "crazymax/swarm-cronjob"},
+        "tidy": {"image": "docker", "command": "docker system prune -f", "deploy": CRON_JOB},
+        "db-backup": DB,
+        "standby": {"image": "postgres", "command": "sh -c 'pg_basebackup -R -D /x; postgres'"},
+        "web-backup": WEB,
+        "stats": {"image": "ours/restic-exporter"},
+        "store": {"image": "restic/rest-server"},
+        "capture": {"image": "ours/tcpdump"},
+        "radar": {"image": "ours/dump1090"},
+        "app": {"image": "ours/app", "environment": ["BACKUP_CRON=x", "RESTIC_BACKUP_SOURCES=/x"]},
+    }
+    assert init(**services).startswith("Wrote drill.yaml")
+    assert not DRAFT.exists()
+
+
+def test_labels_for_a_backup_in_another_stack_are_named(init):
+    assert "The labels of app_web ask" in init(web=WEB | {"labels": {"backupbot.backup": "true"}})
+
+
+def test_an_existing_draft_is_not_changed(init):
+    DRAFT.write_text("mine")
+    assert "already exists" in init(web=WEB, nightly=OFFEN)
+    assert DRAFT.read_text() == "mine"
+
+
+@pytest.mark.parametrize("network", ["open", "isolated"])
+def test_check_warns_of_a_backup_service_in_an_open_lab(init, network, capsys):
+    init(web=WEB, nightly={"image": "nginx", "command": "/backup.sh"})
+    Path("drill.yaml").write_text(Path("drill.yaml").read_text().replace("network: isolated", f"network: {network}"))
+    assert main(CHECK) == ExitStatus.GOOD
+    assert ("prune your real backups: app_nightly" in capsys.readouterr().err) == (network == "open")
+
+
+@pytest.mark.parametrize(("entry", "error"), [("gone: {}", "Name one of"), ("web: {sftp: true}", "needs servers.sftp")])
+def test_a_redirect_that_cannot_work_is_rejected(init, entry, error, capsys):
+    init(web=WEB, nightly=OFFEN)
+    DRAFT.write_text(f"{DRAFT.read_text()}redirect: {{{entry}}}\n")
+    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.BAD_REQUEST
+    assert error in capsys.readouterr().err
+
+
+def test_the_stack_gets_its_production_name(init):
+    init("--stack-name=shop", web=WEB, nightly=OFFEN)
+    assert (drill().stacks[0].name, drill().keep) == ("shop", ["shop_vault"])
+
+
+@pytest.mark.parametrize("names", [["a b"], [""], ["a", "b"]])
+def test_bad_stack_names_write_nothing(names):
+    Path("compose.yaml").write_text("services: {web: {image: nginx}}")
+    assert main(["init", *(f"--stack-name={each}" for each in names)]) == ExitStatus.BAD_REQUEST
+    assert not Path("drill.yaml").exists()
+
+
+@pytest.mark.parametrize(
+    ("given", "step", "carried"),
+    [
+        (
+            'job.sh save "$NODE" --config=job.conf',
+            'bash ./job.sh save "$NODE" --config=job.conf',
+            ["job.sh", "job.conf"],
+        ),
+        ("sh job.sh", "sh job.sh", ["job.sh"]),
+        ("tar cf /srv/x.tar /etc/passwd", "tar cf /srv/x.tar /etc/passwd", []),
+    ],
+)
+def test_backup_and_restore_take_a_command_line(init, given, step, carried):
+    Path("job.sh").touch()
+    Path("job.conf").touch()
+    init(f"--backup={given}", f"--restore={given}", web=WEB)
+    written = read_drill(Path("drill.yaml")).drill
+    assert (written.backup[0].run, written.carry) == (step, carried)
+
+
+@pytest.mark.parametrize(("role", "nodes"), [("worker", {"worker1": "manager2"}), ("manager", {})])
+def test_a_host_may_have_the_name_of_a_lab_node_of_the_other_role(init, role, nodes):
+    init(a=placed(WEB, "node.hostname==manager2", f"node.role=={role}"), b=placed(WEB, "node.hostname==manager2"))
+    assert {name: each.hostname for name, each in read_drill(Path("drill.yaml")).drill.lab.nodes.items()} == nodes
+    assert main(CHECK) == ExitStatus.GOOD
