@@ -142,6 +142,11 @@ class Observation(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
+class Notice(Observation):
+    """An observation that the terminal shows at once, because the user may want to act on it."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class Waiting(Event):
     """Progress of a wait for the condition `what`; `why` says why it does not hold yet.
 

@@ -217,6 +217,12 @@ def observe(title: Message, text: Message | str, *, machine: str = "") -> None:
     TRACE.emit(events.Observation(at=time.time(), step=_current_step.get(), machine=machine, title=title, text=text))
 
 
+def notify(title: Message, text: Message) -> None:
+    """Like `observe`, but also show the text on the terminal."""
+    title, text = _redacted(title), _redacted(text)
+    TRACE.emit(events.Notice(at=time.time(), step=_current_step.get(), machine="", title=title, text=text))
+
+
 def emit_waiting(what: Message, why: Message, elapsed: float, pause: float = 0.0) -> None:
     """Emit the progress of a wait. `elapsed`, and the `pause` until the next poll, are in seconds."""
     what, why = _redacted(what), _redacted(why)

@@ -19,7 +19,7 @@ from swarmdrill._internal.judge.observation import Baseline, Observation, Servic
 from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS, SETTLE_SECONDS, stable_tasks
+from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS, SETTLE_SECONDS, describe_task_failure, stable_tasks
 
 
 def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
@@ -57,9 +57,11 @@ def _check_tasks(
         yield Reason(Cause.NOT_SERVING, text, subject=name, final_after=SETTLE_SECONDS)
     else:
         text = message("{service} has {now} of {count} stable tasks", service=name, now=stable_count, count=minimum)
-        errors = [message("last task error: {error}", error=service.error)] if service.error else []
         cause = Cause.SERVICE_DEGRADED if service.running or service.crashed else Cause.NOT_SERVING
-        yield Reason(cause, join_messages([text, *errors]), subject=name)
+        final_after = SETTLE_SECONDS if service.paused else None
+        yield Reason(
+            cause, join_messages([text, *describe_task_failure(service)]), subject=name, final_after=final_after
+        )
 
 
 def _is_batch_service(expected: ExpectedService, service: Service) -> bool:

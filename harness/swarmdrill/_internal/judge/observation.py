@@ -8,6 +8,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState
 from swarmdrill._internal.judge.expectation_model import Expectations
+from swarmdrill._internal.judge.failing_tasks import FailingTask
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.state import ClusterState
 
@@ -84,6 +85,8 @@ class Service:
     # Whether it looks like a one-shot task: one replica with its own command and a limited restart policy, but no
     # published port or health check.
     may_finish: bool = False
+    paused: int = 0  # the scheduled tasks whose container is paused, which Swarm neither notices nor replaces
+    failing: FailingTask | None = None  # the task that best explains why too few of them run
 
 
 @dataclass(frozen=True)

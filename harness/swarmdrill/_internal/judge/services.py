@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from swarmdrill._internal.base.messages import join_messages, message
+from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation, Service, TaskRun
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
@@ -78,6 +78,18 @@ def fails_to_start(service: Service) -> bool:
     return never_ran(service) and bool(service.wanted or service.crashed)
 
 
+def describe_task_failure(service: Service) -> list[Message]:
+    """Return what is known about why a service's tasks fail: a task's state and output, or else Swarm's error."""
+    if service.failing:
+        return [*service.failing.describe()]
+    return [message("last task error: {error}", error=service.error)] if service.error else []
+
+
+def task_error(service: Service) -> str:
+    """Return the same as `describe_task_failure`, as one text without a label; empty if nothing is known."""
+    return join_messages(service.failing.describe()) if service.failing else service.error
+
+
 def compare_service(
     name: str, baseline_service: Service, service: Service, baseline: Baseline, observation: Observation
 ) -> Iterator[Reason | NotChecked]:
@@ -95,8 +107,8 @@ def compare_service(
     expected = [task for task in stable_tasks(baseline_service, min_seconds=0) if task.slot not in finished_slots]
     if never_ran(baseline_service) and not finished_normally:  # so no task is expected below
         why = message("It had no stable task in the baseline")
-        if baseline_service.error:
-            why = message("{what}: {why}", what=why, why=baseline_service.error)
+        if error := task_error(baseline_service):
+            why = message("{what}: {why}", what=why, why=error)
         yield NotChecked(f"service/{name}", why)
     stable = stable_tasks(service, baseline.stable_seconds)
     if shortfall := _find_shortfall(baseline_service, expected, stable, baseline, observation):
@@ -117,7 +129,7 @@ def _compare_periodic(
 ) -> Iterator[Reason | NotChecked]:
     """Check that a periodic service has not begun to crash, and that it has run again in each slot."""
     if not baseline_service.crashed and is_crash_looping(service):
-        text = message("The periodic service {service} now fails: {error}", service=name, error=service.error)
+        text = message("The periodic service {service} now fails: {error}", service=name, error=task_error(service))
         yield Reason(Cause.SERVICE_DEGRADED, text, subject=name, evidence=(text,))
         return
     if baseline_service.restart_delay >= BATCH_DELAY_SECONDS:  # too rare to wait for, so a missing run is no failure
@@ -169,12 +181,13 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
     if service.crashed:
         parts.append(message("crashes: {count}", count=len(service.crashed)))
     is_only_too_young = len(service.running) >= expected and not service.crashed  # any error is an earlier task's
-    if service.error and not is_only_too_young:
-        parts.append(message("last task error: {error}", error=service.error))
+    if not is_only_too_young:
+        parts += describe_task_failure(service)
     # Classify it: will Swarm start more tasks, and is the service down or only degraded?
     is_scaled_down = service.mode == "replicated" and service.wanted < expected
     has_stopped_restarting = not service.always_restarts and service.scheduled < expected
-    swarm_gave_up = is_scaled_down or has_stopped_restarting
+    needs_paused_task = service.paused > 0 and service.scheduled - service.paused < expected
+    swarm_gave_up = is_scaled_down or has_stopped_restarting or needs_paused_task
     is_between_crashes = bool(service.crashed) and not swarm_gave_up  # counts as degraded, even if no task runs now
     is_down = not service.running and not stable and not is_between_crashes  # `stable` includes periodic reruns
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED

@@ -11,16 +11,19 @@ from typing import Literal
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.engine_log import SHUTDOWN_LINE, STARTUP_LINE, log_timestamp
+from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.judge.observation import OWN_PREFIX, Service, TaskRun, UnmanagedContainer
 from swarmdrill._internal.judge.recording import hmac_digest
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Document, ListEndpoint
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, Machine
+from swarmdrill._internal.observe.task_diagnosis import OutputFilter, diagnose
 
 _ALL_CONTAINERS = replace(CONTAINERS.full_documents, resource="/containers/json?all=1")
 _TASK_ID_LABEL, _SERVICE_LABEL = "com.docker.swarm.task.id", "com.docker.swarm.service.name"
 _ENDED_STATES = ("complete", "shutdown", "failed", "rejected", "orphaned", "remove")
 _DEFAULT_GRACE_SECONDS = 10
+_HEALTH_READ_SECONDS = 10  # how often a running task that is not healthy is diagnosed
 _ENGINE_READY_LINE = "Loading containers: done"  # logged once the engine is up
 # Prints the time of the engine's PID file, then the log lines of every start, readiness and shutdown.
 _ENGINE_EVENTS_SCRIPT = (
@@ -69,33 +72,57 @@ class TaskReader:
     _unmanaged_since: dict[str, float] = field(default_factory=dict)
     _grace_seconds: dict[str, float] = field(default_factory=dict)  # the stop grace period, by task id
     _startup_seconds: dict[str, float] = field(default_factory=dict)  # by task id, as first seen
+    # Without a filter, no task's output is read: a copy of a real swarm may print its secrets.
+    output_filter: OutputFilter | None = field(default=None, kw_only=True)
+    _diagnoses: dict[str, FailingTask | None] = field(default_factory=dict)  # the latest, by task id
+    _diagnosed_at: dict[str, float] = field(default_factory=dict)  # monotonic, by the id of a task that is not healthy
 
     def read_running_containers(self, machine: Machine, clock_offset: float) -> list[Container]:
         """Record the machine's task containers; return the running, healthy ones. Raises DaemonError or LabBroken."""
         why = message("list the node's task containers")
         all_containers = machine.engine.listed(_ALL_CONTAINERS, why=why).documents()  # a GET on the Engine API
-        task_containers = (each for each in all_containers if _TASK_ID_LABEL in (each["Labels"] or {}))
+        task_containers = [each for each in all_containers if _TASK_ID_LABEL in (each["Labels"] or {})]
+        for each in task_containers:
+            self._diagnose_live_container(machine, each)
         containers = [each for each in task_containers if each["State"] in ("running", "exited")]
         running_labels = (each["Labels"] for each in containers if each["State"] == "running")
         self._running_tasks[machine.name] = {each[_TASK_ID_LABEL]: each[_SERVICE_LABEL] for each in running_labels}
         self._inspect_new_containers(machine, containers, clock_offset)
         healthy = []
         for each in containers:
-            if re.search("unhealthy|health: starting", each["Status"]):
+            if _is_not_healthy(each):
                 self._unhealthy.add(each["Labels"][_TASK_ID_LABEL])
             elif each["State"] == "running" and (each["Id"], "running") in self._inspected_containers:
                 healthy.append(self._inspected_containers[each["Id"], "running"])
         return healthy
 
+    def _diagnose_live_container(self, machine: Machine, listed: Document) -> None:
+        task_id, now = listed["Labels"][_TASK_ID_LABEL], time.monotonic()
+        if listed["State"] == "paused":
+            self._diagnoses[task_id] = FailingTask(machine.name, TaskState.PAUSED)
+            return
+        # Docker lists a container that was just unpaused as unhealthy, until its next health check.
+        if self._is_paused(task_id) or (listed["State"] == "running" and not _is_not_healthy(listed)):
+            self._diagnoses.pop(task_id, None)
+        elif listed["State"] == "running" and now - self._diagnosed_at.setdefault(task_id, now) >= _HEALTH_READ_SECONDS:
+            self._diagnosed_at[task_id] = now
+            for document in _inspect(machine, listed["Id"]):
+                self._diagnoses[task_id] = diagnose(machine, document, self.output_filter)
+
+    def _is_paused(self, task_id: str) -> bool:
+        diagnosis = self._diagnoses.get(task_id)
+        return diagnosis is not None and diagnosis.state is TaskState.PAUSED
+
     def _inspect_new_containers(self, machine: Machine, containers: Sequence[Document], clock_offset: float) -> None:
         """Inspect the containers that are new or have changed state, so each once running and once after its exit."""
         new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
         for id_ in new_ids:
-            endpoint = ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {})
-            reply = machine.engine.listed(endpoint, why=message("list the node's task containers"))
-            for document in reply.documents() if reply.succeeded else ():  # it may have been removed meanwhile
+            for document in _inspect(machine, id_):
                 container = _parse_container(machine, document, clock_offset)
                 self._inspected_containers[document["Id"], document["State"]["Status"]] = container
+                has_error_status = container.exit_reason == "other" and document["State"]["ExitCode"] != 0
+                if has_error_status or container.exit_reason == "unhealthy":
+                    self._diagnoses[container.task_id] = diagnose(machine, document, self.output_filter)
 
     def unmanaged_containers(
         self, node_ids: Mapping[str, str], tasks: Sequence[Document]
@@ -160,7 +187,30 @@ class TaskReader:
             error=self._most_relevant_error(tasks, scheduled, was_stopped_as_unhealthy=bool(unhealthy)),
             rerun=tuple(each.as_task_run() for each in completed_after_action),  # ran again after the action
             may_finish=not always_restarts and _may_be_one_off(spec),  # its task may be meant to exit for good
+            paused=sum(map(self._is_paused, running_tasks)),
+            failing=self._find_failing_task(tasks, scheduled, [*crashed, *unhealthy]),
         )
+
+    def _find_failing_task(
+        self, tasks: Sequence[Document], scheduled: Sequence[Document], crashed: Sequence[Container]
+    ) -> FailingTask | None:
+        """Return a scheduled task that is paused or unhealthy, or else the latest that crashed.
+
+        Return None if a later task could not even start, because Swarm's own error then explains more.
+        """
+        for each in filter(None, (self._diagnoses.get(task["ID"]) for task in scheduled)):
+            if each.state in (TaskState.PAUSED, TaskState.UNHEALTHY):
+                return each
+        if not crashed:
+            return None
+        latest_id = max(crashed, key=lambda container: container.started_at).task_id
+        started_ids = {each.task_id for each in self._inspected_containers.values()}
+        for task in sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True):
+            if task["ID"] == latest_id:
+                break
+            if task["ID"] not in started_ids and (task["Status"].get("Err") or task["Status"]["State"] == "new"):
+                return None
+        return self._diagnoses.get(latest_id)
 
     def _healthy_run(self, container: Container, task: Document) -> TaskRun:
         """Return the run of a task that is in state running, with the time that its health check took to pass."""
@@ -182,6 +232,17 @@ class TaskReader:
             return message("its health check has not passed")
         newest_first = sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True)
         return next((task["Status"]["Err"] for task in newest_first if task["Status"].get("Err")), "")
+
+
+def _is_not_healthy(listed: Document) -> bool:
+    return bool(re.search("unhealthy|health: starting", listed["Status"]))
+
+
+def _inspect(machine: Machine, container_id: str) -> Sequence[Document]:
+    """Return a container's document, or none if it has been removed meanwhile."""
+    endpoint = ListEndpoint(f"container inspect {container_id}", f"/containers/{container_id}/json", {})
+    reply = machine.engine.listed(endpoint, why=message("list the node's task containers"))
+    return reply.documents() if reply.succeeded else ()
 
 
 def _container_spec(task_spec: Document) -> Document:

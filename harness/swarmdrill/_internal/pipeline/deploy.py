@@ -25,6 +25,7 @@ from swarmdrill._internal.pipeline.execution.supplied_images import (
     find_replaced_images,
     protect_from_pulls,
 )
+from swarmdrill._internal.pipeline.execution.task_output import select_task_output
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
 from swarmdrill._internal.pipeline.monitoring.canary import CANARY, CanaryObjects
@@ -52,6 +53,7 @@ def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False)
     With `probe_restarts_last`, the monitor, not Swarm, restarts the probe service (`monitoring.probe_restarts`).
     """
     request = context.request
+    context.task_reader.output_filter = select_task_output
     with servers.attribute_errors_to_failed_servers(context.cluster):
         _prepare_lab(context)
         supplied_images = protect_from_pulls(request.stacks, context.roles)

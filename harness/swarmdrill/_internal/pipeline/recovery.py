@@ -12,7 +12,7 @@ from swarmdrill._internal.judge import checks as judge_checks
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, STABLE_SECONDS, Baseline, Observation, Service
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.services import is_crash_looping, is_deployed, seconds_until_stable
+from swarmdrill._internal.judge.services import is_crash_looping, is_deployed, seconds_until_stable, task_error
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILITY_POLL_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
@@ -69,7 +69,11 @@ def wait_for_services(
         on_poll(observation.services)
         next_poll_at = time.monotonic() + pause_after(observation.services.values())
         pending_reasons = [
-            message("{service} is not running: {why}", service=name, why=each.error or message("no task is stable yet"))
+            message(
+                "{service} is not running: {why}",
+                service=name,
+                why=task_error(each) or message("no task is stable yet"),
+            )
             for name, each in observation.services.items()
             if not has_started(name, each) and not is_crash_looping(each)
         ]

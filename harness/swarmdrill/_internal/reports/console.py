@@ -80,6 +80,8 @@ class Console:
             case events.Waiting():
                 self._current_wait = event
                 self._print_long_wait(event)
+            case events.Notice():
+                self._print_line(f"{self._detail_indent(event)}{self._render(event.message)}")
             case events.VerdictGiven():
                 self._on_verdict(event)
             case events.TrialObserved():

@@ -7,7 +7,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
 from swarmdrill._internal.commands.upgrade.restored.specs import image_name
 from swarmdrill._internal.judge.attribution import timeout_finding
-from swarmdrill._internal.judge.services import fails_to_start
+from swarmdrill._internal.judge.services import fails_to_start, task_error
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.health import require_healthy_lab
@@ -21,7 +21,7 @@ def find_startup_errors(deployment: Deployment, *, is_swarm_copy: bool) -> dict[
         stand_ins = {each.name for each in objects if image_name(each.fields) == WORKLOAD_IMAGE}
         services = {name: each for name, each in services.items() if each.wanted and name not in stand_ins}
     no_error = message("no task is stable yet")
-    return {name: each.error or no_error for name, each in services.items() if fails_to_start(each)}
+    return {name: task_error(each) or no_error for name, each in services.items() if fails_to_start(each)}
 
 
 def require_excused(context: DrillContext, results: UpgradeResults, errors: Mapping[str, str]) -> None:

@@ -10,6 +10,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge.checks import ALL_CHECKS, Assessment, Check, assess, check_containers, check_id
+from swarmdrill._internal.judge.failing_tasks import TaskState
 from swarmdrill._internal.judge.observation import (
     PROBE_SERVICE,
     STABLE_SECONDS,
@@ -19,7 +20,7 @@ from swarmdrill._internal.judge.observation import (
 )
 from swarmdrill._internal.judge.reasons import Reason, Severity, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.judge.services import seconds_until_stable
+from swarmdrill._internal.judge.services import is_crash_looping, seconds_until_stable
 from swarmdrill._internal.observe.observer import Observer
 
 RECOVERY_SECONDS = 210  # an election and node registration take about 30 s, which leaves services 180 s
@@ -102,6 +103,7 @@ class _RecoveryPoller:
     pending_reason: Message = NO_MESSAGE  # why the wait continues
     had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
     is_almost_stable: bool = False  # whether the basic failures will end within seconds, unless a task exits
+    announced_services: set[str] = field(default_factory=set)
 
     def poll(self) -> Answer[Observation]:
         """Return `Done` once the verdict cannot change.
@@ -150,12 +152,23 @@ class _RecoveryPoller:
         self.pause_seconds = min(max(wanted_pause, scaled(_SHORTEST_PAUSE)), scaled(_LONGEST_PAUSE))
         self.on_observation(observation)
         failures = assess(self.baseline, observation, self.checks).failures
+        self._announce_failing_services(observation, failures)
         until_stable = self._remaining_stability_seconds(observation) if failures else 0
         self.is_almost_stable = 0 < until_stable <= _ALMOST_STABLE_SECONDS
         if until_stable:  # the tasks only have to stay up, so poll slowly, but no later than when they become stable
             slow_pause = max(self.pause_seconds, STABILITY_POLL_SECONDS)
             self.pause_seconds = min(slow_pause, observation_seconds + until_stable)
         return observation, failures
+
+    def _announce_failing_services(self, observation: Observation, failures: Sequence[Reason]) -> None:
+        """Show at once why a service keeps failing. The wait goes on: it may only lack a database that is starting."""
+        for failure in failures:
+            service = (observation.services or {}).get(failure.subject)
+            if not service or not service.failing or failure.final_after or failure.subject in self.announced_services:
+                continue
+            if is_crash_looping(service) or service.failing.state is TaskState.UNHEALTHY:
+                self.announced_services.add(failure.subject)
+                trace.notify(message("failing, but it may still recover"), failure.text)
 
     def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
         """Whether a full observation is due: after an interval, or as soon as the basic failures have ended."""

@@ -21,6 +21,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
+from swarmdrill._internal.pipeline.execution.task_output import select_task_output
 from swarmdrill._internal.pipeline.monitoring import exec_probe, probe_counts
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
 from swarmdrill._internal.pipeline.request.drill_file import Probe
@@ -50,6 +51,7 @@ class RealBackupObserver(Observer):
         self._images = images
         # Reports hide all text from the backup, which is production data, unless it is passed to `declare_public`.
         self._concealer = request.private_log.concealer
+        self.task_reader.output_filter = select_task_output  # never declared public
         self._declared = DeclaredData(request.drill, request.stacks)
         self._blockers: dict[str, Message] = {}  # by service: what it needs and the lab lacks, which excuses it
         self.data = DataReader(self._declared, roles.cluster, request.private_log, copy_began)

@@ -124,6 +124,8 @@ class Concealer:
             return dataclasses.replace(event, error=self.conceal_text(event.error))
         if isinstance(event, events.Waiting):
             return dataclasses.replace(event, what=self.conceal_text(event.what), why=self.conceal_text(event.why))
+        if isinstance(event, events.Notice):
+            return dataclasses.replace(event, text=self.conceal_text(event.text))
         return None
 
 

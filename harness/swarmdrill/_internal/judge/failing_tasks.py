@@ -1,0 +1,43 @@
+"""Describe why a service's task does not work: its state, and the last lines of its log or health check."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from enum import StrEnum
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.serialization import Text
+
+
+class TaskState(StrEnum):
+    PAUSED = "paused"
+    UNHEALTHY = "unhealthy"
+    OUT_OF_MEMORY = "out-of-memory"
+    KILLED = "killed"
+    EXITED = "exited"
+
+
+@dataclass(frozen=True)
+class FailingTask:
+    """A task that does not work. Its output is redacted, and is empty if it may not be shown."""
+
+    machine: str
+    state: TaskState
+    exit_status: int = 0
+    log: tuple[Text, ...] = ()
+    health_output: tuple[Text, ...] = ()
+
+    def describe(self) -> Iterator[Message]:
+        machine = self.machine
+        yield {
+            TaskState.PAUSED: message("its task on {machine} is paused", machine=machine),
+            TaskState.UNHEALTHY: message("its task on {machine} fails its health check", machine=machine),
+            TaskState.OUT_OF_MEMORY: message("its task on {machine} ran out of memory", machine=machine),
+            TaskState.KILLED: message("its task on {machine} was killed (exit status 137)", machine=machine),
+            TaskState.EXITED: message(
+                "its task on {machine} exited with status {status}", machine=machine, status=self.exit_status
+            ),
+        }[self.state]
+        if self.health_output:
+            yield message("the health check printed: {lines}", lines=" | ".join(self.health_output))
+        if self.log:
+            yield message("the task printed: {lines}", lines=" | ".join(self.log))
