@@ -6,9 +6,11 @@ A `Reason` is one finding, and its `Cause` is its kind. Its `Severity` says how 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any
+from typing import Any, Literal
 
 from swarmdrill._internal.base.messages import Message, message
+
+AtFault = Literal["", "backup", "restore"]
 
 
 class DrillVerdict(StrEnum):
@@ -474,19 +476,21 @@ _ROOT_CAUSES = (
     Cause.NESTED_COPY,
     Cause.NOT_RESTORED,
     Cause.NEW_EMPTY_SWARM,
+    Cause.ENGINE_LEFT_STOPPED,
+    Cause.MANAGERS_DISAGREE,
 )
 # A failed step ends the procedure, so it can lead to any other finding.
 _STEP_FAILURES = frozenset({Cause.STEP_FAILED, Cause.STEP_TIMED_OUT})
 # Findings that usually follow from another one, such as a lost object or volume.
-_SYMPTOMS = {
-    Cause.NOT_SERVING,
-    Cause.SERVICE_DEGRADED,
+_SYMPTOMS = (
     Cause.DISCOVERY_SPLIT,
     Cause.NETWORK_BROKEN,
+    Cause.SERVICE_DEGRADED,
+    Cause.NOT_SERVING,
     Cause.SWARM_UNUSABLE,
     Cause.QUERY_MISMATCH,
     Cause.TARGET_MISSED,
-}
+)
 
 
 def causal_rank(reason_id: str) -> int:
@@ -496,7 +500,7 @@ def causal_rank(reason_id: str) -> int:
     if reason_id in _ROOT_CAUSES:
         return _ROOT_CAUSES.index(Cause(reason_id))
     after_root_causes = len(_ROOT_CAUSES)
-    return after_root_causes + 1 if reason_id in _SYMPTOMS else after_root_causes
+    return after_root_causes + 1 + _SYMPTOMS.index(Cause(reason_id)) if reason_id in _SYMPTOMS else after_root_causes
 
 
 @dataclass(frozen=True)
@@ -509,6 +513,7 @@ class Reason:
         evidence: what the check saw. `commands.certify.evidence` supplies it where this is empty.
         subject: the service, network or probe concerned.
         final_after: the seconds after which the failure is conclusive; None if it can heal until the deadline.
+        at_fault: the part of the procedure that caused it, if the evidence shows that.
     """
 
     cause: Cause
@@ -518,6 +523,7 @@ class Reason:
     evidence: tuple[str, ...] = ()
     subject: str = ""
     final_after: float | None = None
+    at_fault: AtFault = ""
 
     @property
     def key(self) -> str:

@@ -9,7 +9,7 @@ from swarmdrill._internal.cli.command_result import CommandResult, format_json
 from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
 from swarmdrill._internal.commands.certify.certificate.explanation import summarize_step_errors
-from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity, causal_rank
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.wording import not_checked_lines
 from swarmdrill._internal.pipeline.preflight import Preflight
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
@@ -47,11 +47,10 @@ def summarize_checks(checks_by_file: Mapping[str, Preflight]) -> CommandResult:
 def _failure_lines(certificate: Certificate) -> Iterator[str]:
     for result in certificate.disasters:
         yield from (_with_label(result.disaster.value, cause) for cause in result.unknown_causes)
-    failures = [each for each in certificate.reasons if each.severity is not Severity.WARNING]
-    # Keep the disasters in their order. Within each, list causes before their effects.
-    disaster_order = [each.disaster for each in failures]
-    for reason in sorted(failures, key=lambda each: (disaster_order.index(each.disaster), causal_rank(each.id))):
-        yield _with_label(reason.disaster.value, sentences.describe_reason(reason))
+    for result in certificate.disasters:
+        for failure in (each for each in sentences.findings_of(certificate, result) if not each.is_warning):
+            lines = (*sentences.describe_failure(failure), *sentences.describe_consequences(failure))
+            yield from (_with_label(result.disaster.value, line) for line in lines)
     if fault_report := certificate.faults:
         yield from (_with_label(each.id, each.text) for each in fault_report.findings)
         yield from fault_report.unknown_causes

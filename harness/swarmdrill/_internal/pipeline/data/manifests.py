@@ -80,6 +80,27 @@ def summarize_manifest(manifest: Path | None) -> ManifestSummary:
     return ManifestSummary(file_count, last_write_at, marker_created_at)
 
 
+@dataclass(frozen=True)
+class StoreChecksums:
+    """The SHA-256 checksums of a store's regular, non-empty files."""
+
+    lost: frozenset[str]  # unchanged throughout the last backup, and now on no node
+    ever_seen: frozenset[str]
+
+
+def read_checksums(originals: Sequence[ReferenceManifests], current: Sequence[Path | None]) -> StoreChecksums:
+    def read(manifest: Path | None, kinds: Sequence[str] = ("file",)) -> set[str]:
+        entries = (entry for (entry,) in _join_by_file([manifest]) if entry and entry.kind in kinds)
+        return {each.checksum for each in entries if each.size and not each.checksum.startswith("link-")}
+
+    steady, ever_seen = set[str](), set[str]()
+    for each in originals:
+        steady |= read(each.before_last_backup).intersection(*map(read, each.later_scans))
+        for manifest in each.before_previous_backup, each.before_last_backup, *each.later_scans:
+            ever_seen |= read(manifest, ("file", "marker"))
+    return StoreChecksums(frozenset(steady.difference(*map(read, current))), frozenset(ever_seen))
+
+
 def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: float) -> tuple[FileGroup, ...]:
     """Group the backed-up files by their condition in the current `manifest`, such as unchanged or absent.
 

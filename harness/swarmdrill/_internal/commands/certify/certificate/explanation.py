@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.certify.certificate import sentences
-from swarmdrill._internal.judge.reasons import Severity
+from swarmdrill._internal.commands.certify.certificate.causes import arrange_findings
 from swarmdrill._internal.judge.wording import advice_lines
 from swarmdrill._internal.pipeline.outcome import StepErrors, StoredReason
 
@@ -13,15 +13,17 @@ _SEVERE_LINE = re.compile(r"\b(error|fatal|panic)\b", re.IGNORECASE)
 
 
 def explain_findings(reasons: Iterable[StoredReason], step_errors: Sequence[StepErrors]) -> Iterator[Message]:
-    """Yield the failures, the errors that the steps printed, the advice, and then each warning with its advice."""
-    groups = sentences.group_reasons(reasons)  # the reasons in a group have the same id and severity
-    failures = [group for group in groups if group[0].severity is not Severity.WARNING]
-    warnings = [group for group in groups if group[0].severity is Severity.WARNING]
-    yield from (sentences.describe_reason(each) for group in failures for each in group)
+    """Yield each cause with its consequences, the steps' errors, the causes' advice, and then the warnings."""
+    findings = arrange_findings(reasons)
+    failures = [each for each in findings if not each.is_warning]
+    warnings = [each.reasons for each in findings if each.is_warning]
+    for failure in failures:
+        yield from sentences.describe_failure(failure)
+        yield from (message("  {line}", line=line) for line in sentences.describe_consequences(failure))
     for errors in step_errors:
         yield sentences.step_errors_heading(errors)
         yield from (message("  | {line}", line=line) for line in errors.lines)
-    yield from advice_lines({group[0].id: group[0].advice for group in failures})
+    yield from advice_lines({each.reasons[0].id: each.reasons[0].advice for each in failures})
     for group in warnings:
         yield from (message("warning: {reason}", reason=sentences.describe_reason(each)) for each in group)
         yield from advice_lines({group[0].id: group[0].advice})

@@ -11,7 +11,7 @@ from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.commands.certify.certificate.faults import STATUS_LABELS
 from swarmdrill._internal.judge.faults.names import Property
-from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.pipeline import measurements
 from swarmdrill._internal.pipeline.faults.outcome import FaultReport, TrialResult
@@ -51,7 +51,8 @@ def render(certificate: Certificate, language: str = "en") -> str:
         status_labels=STATUS_LABELS,
         signs=sentences.VERDICT_LABELS,
         qualified=sentences.qualify_verdict,
-        findings=sentences.group_findings,
+        findings=sentences.findings_of,
+        with_blame=sentences.append_blame,
         with_machine=sentences.prefix_with_machine,
         heading=_heading(certificate),
         main_reasons=[*_main_reasons(certificate)],
@@ -106,9 +107,10 @@ def _main_reasons(certificate: Certificate) -> Iterator[MainReason]:
     for result in certificate.disasters:
         name = result.disaster.value
         yield from (MainReason(name, name, from_stored_text(each)) for each in result.unknown_causes)
-        for first, *others in sentences.group_findings(certificate, result):
-            text = sentences.append_omitted_count(sentences.describe_reason(first), len(others))
-            yield MainReason(section=name, subject=name, text=text, is_warning=first.severity is Severity.WARNING)
+        for finding in sentences.findings_of(certificate, result):
+            first, *others = sentences.describe_failure(finding)
+            text = sentences.append_omitted_count(first, len(others) + len(finding.consequences))
+            yield MainReason(section=name, subject=name, text=text, is_warning=finding.is_warning)
     if report := certificate.faults:
         yield from _first_fault_reasons(message("Faults"), report)
         for trial in report.trials:

@@ -2,8 +2,9 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.phases import Milestone
+from swarmdrill._internal.commands.certify.certificate.causes import Finding, arrange_findings
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, DrillVerdict, Severity, causal_rank
 from swarmdrill._internal.pipeline.measurements import Measurement, longest_outage, median_and_range, rpo, rto
@@ -62,6 +63,10 @@ def group_findings(certificate: Certificate, result: DisasterResult) -> list[lis
     return group_reasons(each for each in certificate.reasons if each.disaster == result.disaster)
 
 
+def findings_of(certificate: Certificate, result: DisasterResult) -> list[Finding]:
+    return arrange_findings(each for each in certificate.reasons if each.disaster == result.disaster)
+
+
 def group_reasons(reasons: Iterable[StoredReason]) -> list[list[StoredReason]]:
     """Group reasons by id, with failures before warnings, and causes before their consequences."""
     groups: dict[tuple[str, Severity], list[StoredReason]] = {}
@@ -73,6 +78,28 @@ def group_reasons(reasons: Iterable[StoredReason]) -> list[list[StoredReason]]:
 
 def describe_reason(reason: StoredReason) -> Message:
     return message("{what}: {why}", what=reason.id, why=prefix_with_machine(reason))
+
+
+def append_blame(text: str, reason: StoredReason) -> Message:
+    if reason.at_fault == "backup":
+        return message("{reason} (the backup is at fault)", reason=text)
+    if reason.at_fault == "restore":
+        return message("{reason} (the restore is at fault)", reason=text)
+    return quoted(text)
+
+
+def describe_failure(finding: Finding) -> Iterator[Message]:
+    """Yield a line for each reason of a finding. The first says whether the backup or the restore is at fault."""
+    blamed = ""
+    for reason in finding.reasons:
+        yield describe_reason(reason) if reason.at_fault == blamed else append_blame(describe_reason(reason), reason)
+        blamed = reason.at_fault
+
+
+def describe_consequences(finding: Finding) -> Iterator[Message]:
+    """Yield a line for each kind of consequence."""
+    for first, *others in group_reasons(finding.consequences):
+        yield message("likely consequence: {reason}", reason=append_omitted_count(describe_reason(first), len(others)))
 
 
 def append_omitted_count(text: Message, count: int) -> Message:

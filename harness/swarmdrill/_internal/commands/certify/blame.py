@@ -1,0 +1,32 @@
+"""Say for each failure whether the backup or the restore is at fault, where the evidence shows it."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from swarmdrill._internal.commands.certify.lost_files import has_file_losses, trace_lost_files
+from swarmdrill._internal.judge.provenance import BACKUP_FLAWS
+from swarmdrill._internal.judge.reasons import AtFault, Cause, Reason, Severity
+from swarmdrill._internal.pipeline.context import DrillContext
+
+
+def assign_blame(findings: Sequence[Reason], context: DrillContext, *, is_conclusive: bool) -> list[Reason]:
+    """Return the findings with `at_fault` set. Those from before the disaster must already name the backup.
+
+    Nothing is blamed unless the drill `is_conclusive`, because the lab may have caused the failures.
+    """
+    if not is_conclusive:
+        return [replace(each, at_fault="") for each in findings]
+    findings = [replace(each, at_fault=_evident_fault(each)) for each in findings]
+    if not has_file_losses(findings) or not context.data_tracker.baseline.restore_has_begun:
+        return findings
+    backups = context.journal.backups[-1].machine_backups.values()
+    stores = context.data_tracker.read_store_checksums()
+    return [*trace_lost_files(findings, stores, backups, is_whole_backup=not context.drill.servers.endpoints)]
+
+
+def _evident_fault(finding: Reason) -> AtFault:
+    if finding.severity is Severity.WARNING:
+        return ""
+    if finding.cause in BACKUP_FLAWS:
+        return "backup"
+    return "restore" if finding.cause is Cause.NESTED_COPY else finding.at_fault
