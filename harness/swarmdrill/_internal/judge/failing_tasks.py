@@ -16,6 +16,23 @@ class TaskState(StrEnum):
     EXITED = "exited"
 
 
+TASK_ADVICE = {
+    TaskState.PAUSED: message(
+        "Swarm never replaces a paused task. Run docker unpause, even after an error (use a shell trap)."
+    ),
+    TaskState.UNHEALTHY: message(
+        "Fix what the health check reports. If the application only starts slowly, raise the check's start_period."
+    ),
+    TaskState.OUT_OF_MEMORY: message(
+        "Raise the service's memory limit. Recovery can need more memory than normal work."
+    ),
+    TaskState.KILLED: message("Look for a step that kills the container, and check the service's memory limit."),
+    TaskState.EXITED: message(
+        "Fix the error in the task's log. Check the files, secrets and services that it needs to start."
+    ),
+}
+
+
 @dataclass(frozen=True)
 class FailingTask:
     """A task that does not work. Its output is redacted, and is empty if it may not be shown."""

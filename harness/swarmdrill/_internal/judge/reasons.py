@@ -514,6 +514,7 @@ class Reason:
         subject: the service, network or probe concerned.
         final_after: the seconds after which the failure is conclusive; None if it can heal until the deadline.
         at_fault: the part of the procedure that caused it, if the evidence shows that.
+        specific_advice: replaces the general advice of the `cause`.
     """
 
     cause: Cause
@@ -524,6 +525,11 @@ class Reason:
     subject: str = ""
     final_after: float | None = None
     at_fault: AtFault = ""
+    specific_advice: Message | None = None
+
+    @property
+    def advice(self) -> Message:
+        return self.specific_advice or self.cause.advice
 
     @property
     def key(self) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
+from swarmdrill._internal.judge.failing_tasks import TASK_ADVICE
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation, Service, TaskRun
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
@@ -192,4 +193,17 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
     is_down = not service.running and not stable and not is_between_crashes  # `stable` includes periodic reruns
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
     final_after = SETTLE_SECONDS if swarm_gave_up else None  # no more tasks will start, so waiting cannot help
-    return Reason(cause, join_messages(parts), evidence=tuple(parts), subject=name, final_after=final_after)
+    # If Swarm has stopped starting tasks, the general advice applies: it says how to start them again.
+    advice = (
+        TASK_ADVICE[service.failing.state]
+        if service.failing and not (is_scaled_down or has_stopped_restarting)
+        else None
+    )
+    return Reason(
+        cause,
+        join_messages(parts),
+        evidence=tuple(parts),
+        subject=name,
+        final_after=final_after,
+        specific_advice=advice,
+    )

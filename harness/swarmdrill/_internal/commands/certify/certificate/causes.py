@@ -4,7 +4,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from swarmdrill._internal.judge.consequences import can_lead_to
-from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, Severity, causal_rank
+from swarmdrill._internal.judge.failing_tasks import TASK_ADVICE
+from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, Cause, Severity, causal_rank
 from swarmdrill._internal.pipeline.outcome import StoredReason
 
 
@@ -22,12 +23,12 @@ class Finding:
 
 def arrange_findings(reasons: Iterable[StoredReason]) -> list[Finding]:
     """Return the findings of one disaster: the backup's failures, the other failures, and then the warnings."""
-    findings: dict[tuple[str, Severity], Finding] = {}
+    findings: dict[tuple[str, Severity, str], Finding] = {}
     for reason in sorted((each for each in reasons if each.id not in INHERENT_CAUSES), key=_report_order):
         if cause := next((each for each in findings.values() if _explains(each, reason)), None):
             cause.consequences.append(reason)
         else:
-            findings.setdefault((reason.id, reason.severity), Finding([])).reasons.append(reason)
+            findings.setdefault((reason.id, reason.severity, reason.advice), Finding([])).reasons.append(reason)
     return list(findings.values())
 
 
@@ -37,7 +38,10 @@ def _report_order(reason: StoredReason) -> tuple[bool, bool, int]:
 
 def _explains(finding: Finding, effect: StoredReason) -> bool:
     def is_cause(cause: StoredReason) -> bool:
-        is_same_kind = (cause.id, cause.at_fault) == (effect.id, effect.at_fault)
+        has_own_diagnosis = effect.advice in TASK_ADVICE.values()
+        if has_own_diagnosis and cause.id in (Cause.NOT_SERVING, Cause.SERVICE_DEGRADED):
+            return False
+        is_same_kind = (cause.id, cause.at_fault, cause.advice) == (effect.id, effect.at_fault, effect.advice)
         are_separate_mistakes = {cause.at_fault, effect.at_fault} == {"backup", "restore"}
         same_subject = bool(cause.subject) and cause.subject == effect.subject
         return not (is_same_kind or are_separate_mistakes) and can_lead_to(

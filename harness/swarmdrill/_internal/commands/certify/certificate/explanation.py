@@ -23,7 +23,8 @@ def explain_findings(reasons: Iterable[StoredReason], step_errors: Sequence[Step
     for errors in step_errors:
         yield sentences.step_errors_heading(errors)
         yield from (message("  | {line}", line=line) for line in errors.lines)
-    yield from advice_lines({each.reasons[0].id: each.reasons[0].advice for each in failures})
+    for failure in failures:
+        yield from advice_lines({failure.reasons[0].id: failure.reasons[0].advice})
     for group in warnings:
         yield from (message("warning: {reason}", reason=sentences.describe_reason(each)) for each in group)
         yield from advice_lines({group[0].id: group[0].advice})
