@@ -10,7 +10,7 @@ from pydantic.dataclasses import dataclass
 from swarmdrill._internal.base.events import Looked, LooksBegan
 from swarmdrill._internal.base.serialization import RedactedText
 from swarmdrill._internal.judge.database_results import DatabaseResult
-from swarmdrill._internal.judge.reasons import DrillVerdict, Reason, Severity
+from swarmdrill._internal.judge.reasons import AtFault, DrillVerdict, Reason, Severity
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
 from swarmdrill._internal.pipeline.request.drill_file import CustomName, Disaster, DisasterName
 
@@ -43,11 +43,25 @@ class StoredReason:
     text: RedactedText
     evidence: Sequence[RedactedText] = field(default=(), compare=False)
     advice: RedactedText = field(default="", compare=False)
+    subject: RedactedText = field(default="", compare=False)
+    """The service, store, database, network or probe concerned, if any."""
+    at_fault: AtFault = field(default="", compare=False)
+    """The part of the procedure that caused it; empty if the evidence does not show that."""
 
     @classmethod
     def from_reason(cls, reason: Reason, disaster: DisasterName, evidence: Sequence[str] = ()) -> "StoredReason":
         cause = reason.cause
-        return cls(cause.value, reason.severity, disaster, reason.machine, reason.text, tuple(evidence), cause.advice)
+        return cls(
+            cause.value,
+            reason.severity,
+            disaster,
+            reason.machine,
+            reason.text,
+            tuple(evidence),
+            reason.advice,
+            reason.subject,
+            reason.at_fault,
+        )
 
 
 @dataclass(frozen=True, config=_STRICT)

@@ -9,6 +9,7 @@ from functools import partial
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.commands.certify.blame import assign_blame
 from swarmdrill._internal.commands.certify.evidence import EvidenceCollector
 from swarmdrill._internal.commands.certify.step_errors import collect_step_errors
 from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth, find_culprit
@@ -72,7 +73,9 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
     try:
         progress.deployment = deploy_workload(context, probe_restarts_last=True)
         with servers.attribute_errors_to_failed_servers(cluster):
-            if _run_both_backups(progress.deployment):
+            has_leader = _run_both_backups(progress.deployment)
+            context.journal.findings[:] = [replace(each, at_fault="backup") for each in context.journal.findings]
+            if has_leader:
                 _destroy_and_restore(progress, disaster)
                 _run_further_rounds(progress, disaster)
     except (ConditionNotMet, LabBroken) as problem:
@@ -293,6 +296,7 @@ def _build_outcome(
     if context.drill.strict and rejected and derive_verdict(findings) is DrillVerdict.RESTORES:
         doubts.append(message("Strict mode requires evidence for {names:,}", names=rejected))
     journal.assumptions = [*dict.fromkeys(journal.assumptions), *list_accepted_copies(checkpoints)]
+    findings = assign_blame(findings, context, is_conclusive=not doubts)
     evidence = EvidenceCollector(context, read_engine_logs(context.cluster), engine_activity)
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
     return DrillOutcome(

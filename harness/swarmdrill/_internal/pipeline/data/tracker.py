@@ -39,7 +39,13 @@ from swarmdrill._internal.pipeline.data import commands, steady_queries
 from swarmdrill._internal.pipeline.data.databases.tracker import DatabaseTracker
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.inventory import require_listed_stores, take_inventory
-from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare, summarize_manifest
+from swarmdrill._internal.pipeline.data.manifests import (
+    ReferenceManifests,
+    StoreChecksums,
+    compare,
+    read_checksums,
+    summarize_manifest,
+)
 from swarmdrill._internal.pipeline.data.nodes import Scan, Scanner, describe_originals
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.drill_file import CustomName
@@ -159,6 +165,15 @@ class DataTracker:
         if any(stores[place].policy == "files" for place in unmounted):  # these originals have no marker yet
             self._scan(cluster, also_mark=unmounted)
         return {place: (stores[place], self._latest_scans[place]) for place in stores if place in self._latest_scans}
+
+    def read_store_checksums(self) -> dict[str, StoreChecksums]:
+        """Return which file contents each store has lost, as of the latest scan."""
+        checksums = {}
+        for store in self.baseline.stores:
+            originals = [each for (name, _), each in self._original_manifests.items() if name == store.name]
+            current = [scan.manifest for (name, _), scan in self._latest_scans.items() if name == store.name]
+            checksums[str(store)] = read_checksums(originals, current)
+        return checksums
 
     def require_steady_queries(self, cluster: Cluster, after_backup: Observation) -> None:
         """Raise UsageProblem if a query differs after a backup only because the application keeps writing."""

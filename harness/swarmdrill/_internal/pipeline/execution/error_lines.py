@@ -30,6 +30,11 @@ def find_error_lines(output: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(errors))[:MAX_LINES]
 
 
+def safe_lines(output: str) -> list[str]:
+    """Return all non-empty lines of `output`, made safe in the same way."""
+    return [*filter(None, map(_make_safe, redact(_TERMINAL_SEQUENCE.sub("", output)).splitlines()))]
+
+
 def _make_safe(line: str) -> str:
     line = "".join(filter(str.isprintable, " ".join(line.split())))
     line = _ASSIGNED_SECRET.sub(r"\1[redacted]", _PASSWORD_IN_URL.sub(r"\1[redacted]@", line))

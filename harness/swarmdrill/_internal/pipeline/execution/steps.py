@@ -192,8 +192,8 @@ def run_shell_line(
         error_output = ""
         with suppress(LabBroken):  # the step's result is valid without its error lines
             error_output = search_output(machine, name, ERROR_PATTERN)
-    output = _mask_variables(output, variables)
-    error_output = _mask_variables(error_output, variables)
+    output = mask_variables(output, variables)
+    error_output = mask_variables(error_output, variables)
     trace.emit_command_finished(
         machine.name,
         label or line,
@@ -206,7 +206,7 @@ def run_shell_line(
     return CommandExit(status, interruption, output, lost_connection, find_error_lines(error_output))
 
 
-def _mask_variables(output: str, variables: Mapping[str, str]) -> str:
+def mask_variables(output: str, variables: Mapping[str, str]) -> str:
     """Replace each secret variable's value, and each line of a value that has several, by the variable's name."""
     for variable, value in variables.items():
         if _SECRET_NAME.search(variable):
