@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
@@ -17,6 +17,7 @@ from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILITY_POLL_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import servers
+from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
 
 # A network path that still fails after this long is recorded as not working in the baseline.
 _PATH_WAIT_SECONDS = 15
@@ -24,12 +25,25 @@ _NETWORK_CHECKS = judge_checks.check_discovery, judge_checks.check_traffic
 _BASELINE_CHECKS = *judge_checks.SWARM_CHECKS, *_NETWORK_CHECKS, judge_checks.check_objects, judge_checks.check_secrets
 
 
+@dataclass
+class _DrillObserver(Observer):
+    """Also shortens the health check intervals that keep tasks from counting as running."""
+
+    shortener: IntervalShortener = field(default_factory=IntervalShortener)
+
+    def observe_basics(self) -> Observation:
+        observation = super().observe_basics()
+        if any(len(each.running) < each.wanted for each in (observation.services or {}).values()):
+            self.shortener.poll(self.cluster)
+        return observation
+
+
 def create_observer(deployment: Deployment, since: float) -> Observer:
     """Create an observer that also reads the drill's probes, its data and the lab's registry."""
     context = deployment.context
     registry = servers.registry_of(context.drill, context.roles.client)
     images = servers.hosted_images(context.drill, context.request.stacks) if registry else []
-    return Observer(
+    return _DrillObserver(
         context.cluster,
         since,
         context.task_reader,
@@ -39,6 +53,7 @@ def create_observer(deployment: Deployment, since: float) -> Observer:
         read_probes=deployment.read_probes,
         read_registry=partial(registry.read_image_ids, images) if registry and images else None,
         read_data=context.data_tracker.create_reader(context.cluster),
+        shortener=context.interval_shortener,
     )
 
 
