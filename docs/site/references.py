@@ -106,7 +106,8 @@ def risks() -> Iterator[str]:
     rows = [
         [
             f"[{rule.id}]({rule.source})",
-            " or ".join(f"`{each}`" for each in rule.versions),
+            ("" if rule.component == "docker" else f"{rule.component} ")
+            + " or ".join(f"`{each}`" for each in rule.versions),
             rule.reproduced or "no",
         ]
         for rule in rule_set.rules.values()

@@ -518,6 +518,7 @@ iptables-downgrade:
 containerd-open-files:
   - warning
   - {to: 28.5.2}
+  - {ulimits: {nofile: 4096}}
   - {to: 29.0.0}
   - {daemon: {default-ulimits: {nofile: {Soft: 4096}}}}
 armv6-packages:
@@ -652,3 +653,121 @@ dns-reload:
   - {to: 29.2.1, daemon: {dns: [192.0.2.1]}}
   - {to: 29.3.0}
   - {daemon: {dns: []}}
+tmpfs-mode:
+  - warning
+  - {to: 28.5.2, volumes: [{type: tmpfs, target: /dev/shm}]}
+  - {to: 28.5.1}
+  - {to: 29.1.2}
+  - {volumes: ['data:/data']}
+tmpfs-sticky-bit:
+  - warning
+  - {to: 24.0.5, volumes: [{type: tmpfs, target: /tmp}]}
+  - {to: 24.0.4}
+  - {to: 24.0.7}
+  - {volumes: [{type: tmpfs, target: /dev/shm}]}
+relative-config-target:
+  - warning
+  - {to: 20.10.6, configs: [settings]}
+  - {to: 20.10.7}
+  - {configs: [{source: settings, target: /settings}]}
+  - {configs: [], secrets: [key]}
+reserved-engine-label:
+  - warning
+  - {to: 20.10.0, nodes: [19.03.15], daemon: {labels: [com.docker.zone=a]}}
+  - {daemon: {labels: [zone=a]}}
+  - {to: 19.03.15}
+plugin-default-runtime:
+  - warning
+  - {to: 20.10.2, daemon: {default-runtime: nvidia}}
+  - {to: 20.10.4}
+  - {daemon: {default-runtime: runc}}
+local-log-memory-default:
+  - warning
+  - {to: 20.10.12, daemon: {log-driver: local}}
+  - {to: 20.10.13}
+  - {daemon: {log-driver: journald}}
+local-log-memory:
+  - warning
+  - {to: 20.10.12, logging: {driver: local}}
+  - {to: 20.10.13}
+  - {logging: {driver: journald}}
+fluentd-async-hang:
+  - warning
+  - {to: 20.10.12, logging: {driver: fluentd, options: {fluentd-async-connect: 'true'}}}
+  - {to: 20.10.13}
+  - {logging: {driver: fluentd}}
+awslogs-split-events:
+  - warning
+  - {to: 20.10.3, logging: {driver: awslogs, options: {mode: non-blocking}}}
+  - {to: 20.10.4}
+  - {logging: {driver: awslogs}}
+memory-minimum:
+  - warning
+  - {to: 20.10.0, deploy: {resources: {limits: {memory: 4M}}}}
+  - {deploy: {resources: {limits: {memory: 6M}}}}
+  - {deploy: {}}
+stack-options-applied:
+  - warning
+  - {to: 20.10.24, nodes: [19.03.15], cap_drop: [ALL]}
+  - {cap_drop: []}
+  - {nodes: [20.10.5]}
+  - {nodes: []}
+update-rollback-skipped:
+  - warning
+  - {to: 20.10.9, deploy: {update_config: {failure_action: rollback}}}
+  - {to: 20.10.10}
+  - {deploy: {}}
+host-port-ipv6-unbound:
+  - warning
+  - {to: 20.10.5, ports: [{target: 80, published: 80, mode: host}]}
+  - {to: 20.10.6}
+  - {ports: ['80:80']}
+host-port-ipv6-disabled:
+  - warning
+  - {to: 20.10.6, ports: [{target: 80, published: 80, mode: host}]}
+  - {to: 20.10.7}
+  - {ports: []}
+stale-load-balancer-address:
+  - warning
+  - {to: 20.10.7}
+  - {to: 20.10.8}
+systemd-start-order:
+  - warning
+  - {to: 20.10.0}
+  - {to: 20.10.1}
+https-proxy-variable:
+  - warning
+  - {to: 20.10.8, nodes: [20.10.7]}
+  - {nodes: [20.10.8]}
+  - {nodes: []}
+clone3-blocked:
+  - warning
+  - {to: 20.10.9}
+  - {to: 20.10.10}
+caprover-api:
+  - error
+  - {to: 29.0.0, image: caprover/caprover:1.14.0, volumes: ['/run/docker.sock:/s']}
+  - {image: caprover/caprover:1.14.1}
+  - {to: 29.3.0}
+  - {daemon: {min-api-version: '1.24'}}
+caprover-engine-too-old:
+  - error
+  - {to: 24.0.9, image: caprover/caprover:1.14.1, volumes: ['/run/docker.sock:/s']}
+  - {image: caprover/caprover:1.14.0}
+  - {to: 25.0.0}
+swarmpit-api:
+  - warning
+  - {to: 29.9.0, image: 'swarmpit/swarmpit:1.9', volumes: ['/run/docker.sock:/s']}
+  - {image: 'swarmpit/swarmpit:1.10'}
+  - {environment: [SWARMPIT_DOCKER_API=1.44]}
+  - {to: 28.5.2}
+shepherd-api:
+  - warning
+  - {to: 29.0.0, image: containrrr/shepherd:v1.8.0}
+  - {to: 29.3.0}
+  - {image: containrrr/shepherd:v1.8.1}
+caddy-docker-proxy-api:
+  - warning
+  - {to: 29.0.0, image: lucaslorentz/caddy-docker-proxy:2.8.10-alpine}
+  - {to: 29.3.0}
+  - {image: lucaslorentz/caddy-docker-proxy:2.9.1}

@@ -5,6 +5,7 @@ In the output, ✗ marks a certain match of a risk rule, and ! a possible one.
 """
 
 import io
+import json
 import shutil
 import subprocess
 import sys
@@ -33,6 +34,7 @@ FILES = {
     "agent.yaml": STACK_TEMPLATE % "team/log-agent:4.1",
     "unset.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG}",
     "external.yaml": "services: {app: {networks: [lan]}}\nnetworks: {lan: {external: true}}",
+    "web.yaml": "services: {web: {image: nginx, ports: [80]}}\nnetworks: {default: {driver_opts: {encrypted: ''}}}",
     "api.json": '{"min-api-version": "1.24"}',
     "nft.json": '{"firewall-backend": "nftables"}',
     # Says that Docker 29 breaks log-agent before 4.2, which makes agent.yaml a certain risk.
@@ -111,6 +113,16 @@ def upgrade(tmp_path, monkeypatch, capsys):
         # Several rehearsals (upgrades of a lab) would each read the backup, but a pipe can be read only once.
         ("--pair=26.1.5,28.5.2 --backup=-", 2, "- is a pipe"),
         ("--from=26.1.5 --to=28.5.2 --order=random --trials=2 --backup=-", 2, "- is a pipe"),
+        ("--current=26.1.5 --to=29.9.0 --stack=web.yaml", 0, "✓ Docker 29.9.0 adds no known risk"),
+        ("--current=5:28.2.2-1~debian.12 --to=29.9.0 --stack=web.yaml", 0, "(encrypted-overlay-from"),
+        ("--to=29.9.0 --stack=web.yaml", 0, "Add --current=VERSION"),
+        ("--current=29.3.0 --to=29.9.0 --stack=agent.yaml", 0, "Already in your current version: docker-socket-api"),
+        ("--current=29.3.0 --to=29.9.0 --stack=old.yaml", 1, "✗ app (traefik-api"),
+        ("--current=26.1.5 --to=28.0.0", 0, "! all nodes (ipset-required"),
+        ("--current=26 --to=29.9.0 --stack=web.yaml", 2, "expected a full version"),
+        ("--current= --to=29.9.0 --stack=web.yaml", 2, "expected a full version"),
+        ("--current=26.1.5 --stack=web.yaml", 2, "--current requires --to"),
+        ("--current=26.1.5 --from=26.1.5 --to=28.5.2 --plan", 2, "only for the offline check"),
         ("--to=latest --stack=old.yaml", 2, "expected a version"),
         ("--to=29.0.0 --stack=old.yaml --rules=none.toml", 2, "none.toml"),
         ("--to=29.0.0 --stack=old.yaml --depth=full", 2, "require --from"),
@@ -134,6 +146,38 @@ def test_output_has_the_answer_then_the_affected_services_then_the_next_command(
     assert max(map(len, lines)) <= 100
 
 
+def test_common_risks_share_a_line_but_stay_in_the_json_and_the_verbose_output(upgrade):
+    options = "--current=26.1.5 --to=28.5.2 --stack=web.yaml"
+    output = upgrade(options).output
+    assert "  For nearly every stack: iptables-raw-table, containerd-open-files\n" in output
+    assert "default-ulimits" not in output
+    assert "default-ulimits" in upgrade(f"{options} -v").output
+    document, _ = json.JSONDecoder().raw_decode(upgrade(f"{options} --json").output)  # standard error follows it
+    assert [each["result"] for each in document["checks"] if each["scope"] == "common"] == ["warning", "warning"]
+
+
+def test_the_version_in_a_backup_outranks_the_stated_one(upgrade):
+    shutil.copy(Path(__file__).parent / "recorded" / "backup.tar.gz", ".")
+    options = "--to=29.9.0 --stack=web.yaml --backup=backup.tar.gz"
+    assert "--current" not in upgrade(options).output
+    output = upgrade(f"{options} --current=29.8.0").output
+    assert "--current was ignored" in output
+    assert "open-files-limit" in output
+
+
+def test_the_stated_version_counts_if_no_node_has_reported_one(upgrade):
+    BackupBuilder(days=CENTURY_DAYS).write_to(Path("swarm"))
+    assert "image-store-new-nodes" in upgrade("--to=29.9.0 --backup=swarm").output
+    assert "image-store-new-nodes" not in upgrade("--current=29.8.0 --to=29.9.0 --backup=swarm").output
+
+
+def test_the_manual_shows_the_real_output(upgrade):
+    page = (ROOT / "docs/upgrade-risks.md").read_text(encoding="utf-8")
+    Path("compose.yaml").write_text(page.split("```yaml\n")[1].split("```")[0])
+    options, _, output = page.split("$ swarmdrill upgrade ")[1].split("```")[0].partition("\n")
+    assert upgrade(options).output == output
+
+
 def test_passed_checks_appear_only_with_verbose(upgrade):
     options = "--to=29.0.0 --stack=agent.yaml"
     assert "✓" not in upgrade(options).output
@@ -147,6 +191,8 @@ def test_passed_checks_appear_only_with_verbose(upgrade):
         ("--to=29.0.0 --backup=swarm --unlock-key-file=key", "--from-backup=swarm --to=29.0.0 --unlock-key-file=key"),
         ("--to=29.0.0 --api-client=ci=1.44", "--to=29.0.0 --stack=COMPOSE_FILE --api-client=ci=1.44"),
         ("--to=29 --stack=agent.yaml", "--to=X.Y.Z --stack=agent.yaml"),
+        ("--current=26.1.5 --to=29.0.0 --stack=web.yaml", "--from=26.1.5 --to=29.0.0 --stack=web.yaml --registry"),
+        ("--current=26.1.5 --to=29.0.0 --stack=old.yaml", "--current=26.1.5 --to=29.0.0 --stack=old.yaml"),
         ("--backup=swarm", "--to=X.Y.Z --backup=swarm"),
     ],
 )
@@ -257,6 +303,9 @@ def test_a_backup_without_its_raft_log_passes_no_check(upgrade):
         ("image =", "imgae =", "rule old-log-agent: when: unknown key imgae"),
         ('">=29"', '">=29, <28"', "no version is >=29, <28"),
         ("docker_socket = true", 'mode = "replicas"', "mode: expected replicated | global"),
+        ("unless", 'component = "crun"\nunless', "component: expected docker | containerd | runc"),
+        ("unless", 'common = "yes"\nunless', "common: expected true or false"),
+        ("[[rule]]", 'runc = { "30" = 1.5 }\n[[rule]]', "runc: expected"),
         ("unless", "except", "unknown key except"),
         ("[[rule]]", "[rule]", "expected [[rule]]"),
         ('">=29"', '"29"', "versions: expected a version range"),

@@ -75,6 +75,10 @@ def read_stack_without_variables(file):
 
 def check_rule(directory, rule, setup):
     """Return the results of `rule` for a swarm with one service: ["error"], ["warning"], or [] if it does not match."""
+    return [each.result for each in match_rule(directory, rule, setup)]
+
+
+def match_rule(directory, rule, setup):
     file = directory / "compose.yaml"
     # The whole setup serves as the Compose service. `read_stack` ignores the keys that describe the swarm.
     file.write_text(json.dumps({"services": {"app": setup}, "volumes": VOLUMES}))
@@ -90,7 +94,7 @@ def check_rule(directory, rule, setup):
     )
     only_this_rule = replace(RULES, rules={rule: RULES.rules[rule]})
     checks = check_risks(only_this_rule, setup["to"], [swarm_facts], setup.get("daemon"))
-    return [each.result for each in checks if each.id == rule]
+    return [each for each in checks if each.id == rule]
 
 
 def parse_mapping(setup):
@@ -207,3 +211,38 @@ def test_a_warning_describes_what_is_unknown(tmp_path):
     findings = {each.id: each.finding for each in checks}
     assert "proxy (cannot determine: the image's exact version)" in findings["traefik-api"]
     assert "db, proxy (cannot determine: the current Docker version)" in findings["open-files-limit"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "change", "scope"),
+    [
+        pytest.param("docker-socket-api", "nodes: [29.3.0], to: 29.9.0", "existing", id="same minimum API"),
+        pytest.param("docker-socket-api", "nodes: [28.5.2], to: 29.9.0", "specific", id="higher minimum API"),
+        pytest.param("docker-socket-api", "nodes: [29.3.0], to: 29.2.1", "specific", id="higher after a downgrade"),
+        pytest.param("host-and-other-network", "nodes: [28.1.0], to: 28.5.2", "existing", id="all nodes have it"),
+        pytest.param("host-and-other-network", "nodes: [28.1.0, 27.5.1], to: 28.5.2", "specific", id="one lacks it"),
+        pytest.param("host-and-other-network", "nodes: [], to: 28.5.2", "specific", id="unknown nodes"),
+        pytest.param("local-volume-unpinned", "nodes: [28.5.1, 28.5.1], to: 28.5.2", "specific", id="every version"),
+        pytest.param("overlay-dns-29", "nodes: [29.3.0, 29.3.0], to: 29.4.0", "specific", id="every upgrade"),
+        pytest.param("tmpfs-mode", "nodes: [28.5.2+dfsg1], to: 29.0.0", "specific", id="unknown runtime"),
+        pytest.param("containerd-open-files", "nodes: [28.1.0]", "common", id="the rule tests the current version"),
+    ],
+)
+def test_a_risk_exists_already_only_if_the_upgrade_changes_nothing_about_it(rule, change, scope, tmp_path):
+    (check,) = match_rule(tmp_path, rule, CASES[rule].trigger | parse_mapping(change))
+    assert check.scope == scope
+
+
+@pytest.mark.parametrize(
+    ("version", "expected"),
+    [("29.1.1", True), ("28.5.2+docker", True), ("29.0", True), ("29.1", None), ("27", False), ("19.03.15", False)],
+)
+def test_a_runtime_rule_applies_to_the_docker_versions_that_ship_it(version, expected):
+    assert RULES.is_affected(RULES.rules["tmpfs-mode"], version) is expected
+
+
+def test_a_network_risk_knows_the_services_that_use_the_network(tmp_path):
+    file = tmp_path / "compose.yaml"
+    file.write_text("services: {db: {networks: [lan]}, web: {}}\nnetworks: {lan: {driver: macvlan}}")
+    risks = {each.id: each.risk for each in check_risks(RULES, "28.0.0", [read_stack_without_variables(file)])}
+    assert risks["macvlan-parent-down"].services == ["db"]

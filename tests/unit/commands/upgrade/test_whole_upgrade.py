@@ -145,6 +145,37 @@ def test_service_that_does_not_start_on_the_new_version_is_a_no_go(upgrade):
 
 
 @three_managers
+def test_lasting_failure_is_listed_once_with_its_known_risks(upgrade, capsys):
+    def reject_on_every_node(_):
+        for daemon in upgrade.world.daemons.values():
+            daemon.rejected_services["app_web"] = f"attempt {len(upgrade.packages.history)} failed"
+
+    upgrade.reject_web_on_new_version()
+    upgrade.packages.effects[NEW] = reject_on_every_node
+    assert upgrade.run("--order=leader-first") == [1, "changed", "not-serving"]
+    assert [bool(each["failures"]) for each in upgrade.report["steps"]] == [True] * 3
+    assert [each.split(":")[0] for each in upgrade.report["reasons"]] == [f"manager1 to {NEW}"] * 2  # and its probe
+    advice = upgrade.report["advice"]
+    assert [name for name, text in advice.items() if text] == ["containerd-open-files", "not-serving"]
+    assert "failure of app_web." in advice["containerd-open-files"]
+    summary = capsys.readouterr().out.partition("upgrade: Docker")[2]
+    assert summary.count("app_web has 0 of 1 stable tasks") == 1
+
+
+def test_no_go_keeps_a_second_failure_and_omits_the_risks_of_healthy_services(upgrade, tmp_path):
+    rule = {"id": "db-risk", "kind": "service", "versions": "*", "when.name": "db"}
+    rule |= dict.fromkeys(("symptom", "remedy", "source"), "text")
+    (tmp_path / "own.toml").write_text("[[rule]]\n" + "".join(f'{key} = "{value}"\n' for key, value in rule.items()))
+    upgrade.reject_web_on_new_version()
+    upgrade.when(COMPARISON, partial(upgrade.project.docker, "config rm swarmdrill-mark-1"))
+    assert upgrade.run("--rules=own.toml", data=DATA) == [1, "changed", "not-serving"]
+    assert upgrade.reasons.count("writes are lost") == 1
+    assert upgrade.report["advice"]["changed"]
+    assert "db-risk" in {each["id"] for each in upgrade.report["checks"]}
+    assert "db-risk" not in upgrade.report["advice"]
+
+
+@three_managers
 def test_failure_while_versions_are_mixed_is_a_no_go_although_it_heals(upgrade):
     def fail_while_mixed(_):
         versions = {upgrade.world.daemons[each.name].version for each in upgrade.project.cluster.machines}
@@ -328,6 +359,8 @@ def test_a_lost_database_write_is_no_go(upgrade, lost, result):
 
     upgrade.when(FIRST_STEP, lose_writes)
     assert upgrade.run(data=DATA | {"databases": ["db"]}) == result
+    before_rollback = [each for each in upgrade.report["reasons"] if not each.startswith("rollback")]
+    assert sum("the live database lost" in each for each in before_rollback) == lost
 
 
 @pytest.mark.parametrize("path", ["/srv/data", "/mnt/data"])

@@ -39,7 +39,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     backup_help = message("rehearse on an isolated copy of this backup's swarm; may be repeated")
     add_path(parser, "--from-backup", "PATH", backup_help, action="append")
     add_path(parser, "--images", "PATH", message("archives of the services' images"))
-    add("-v", "--verbose", action="store_true", help=message("show passed checks; in a rehearsal, pytest's output"))
+    add(
+        "-v",
+        "--verbose",
+        action="store_true",
+        help=message("show passed checks and all risks; in a rehearsal, pytest's output"),
+    )
     reading.add_latest_option(parser)
     command_result.add_output_options(parser)
     plan = parser.add_argument_group(message("the plan"))
@@ -57,6 +62,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     failing_help = message("rehearse although this service never runs; may be repeated")
     add_repeatable(plan, "--allow-failing", "SERVICE", failing_help)
     checks = parser.add_argument_group(message("preflight checks (without --from, only these run)"))
+    add_option(checks, "--current", "VERSION", message("your Docker version (default: that of the backup or swarm)"))
     add_option(checks, "--check-context", "NAME", message("check the swarm of this Docker context (read-only)"))
     add_path(checks, "--backup", "PATH", message("check this backup"), action="append", default=[])
     add_repeatable(checks, "--api-client", "NAME=API", message("check a client's API version: traefik=1.24"))

@@ -20,22 +20,27 @@ def _choose_next_step(
     arguments: argparse.Namespace, status: ExitStatus, target_version: str
 ) -> tuple[Message, list[str]]:
     target = _rebuild_options(arguments, after="--to")  # `after` is the attribute that stores --to
+    current = _rebuild_options(arguments, current="--current")
     sources = _rebuild_options(arguments, stack="--stack", backup="--backup", check_context="--check-context")
     other_options = _rebuild_options(arguments, daemon_json="--daemon-json", api_client="--api-client")
     other_options += _rebuild_options(arguments, rules="--rules", unlock_key_file="--unlock-key-file")
     if vars(arguments).get("ask_unlock_key"):
         other_options.append("--ask-unlock-key")
     if status is ExitStatus.FAILED:
-        return message("Next, fix these problems and check again:"), [*target, *sources, *other_options]
+        return message("Next, fix these problems and check again:"), [*current, *target, *sources, *other_options]
     if target_version.count(".") < 2:  # a partial version, such as 29
-        return message("Next, check for the risks of one exact version:"), ["--to=X.Y.Z", *sources, *other_options]
+        instruction = message("Next, check for the risks of one exact version:")
+        return instruction, [*current, "--to=X.Y.Z", *sources, *other_options]
     if not sources:
-        return message("Next, check your services too:"), [*target, "--stack=COMPOSE_FILE", *other_options]
+        return message("Next, check your services too:"), [*current, *target, "--stack=COMPOSE_FILE", *other_options]
     if backups := _rebuild_options(arguments, backup="--from-backup"):
         return message("Next, rehearse the upgrade on a copy of your swarm:"), [*backups, *target, *other_options]
     instruction = message("Next, rehearse the upgrade in a lab. Replace CURRENT with your Docker version:")
+    if current:
+        instruction = message("Next, rehearse the upgrade in a lab:")
+    start = _rebuild_options(arguments, current="--from") or ["--from=CURRENT"]
     registry = ["--registry"] if vars(arguments).get("stack") else []
-    return instruction, ["--from=CURRENT", *target, *sources, *registry, *other_options]
+    return instruction, [*start, *target, *sources, *registry, *other_options]
 
 
 def _rebuild_options(arguments: argparse.Namespace, **option_by_attribute: str) -> list[str]:

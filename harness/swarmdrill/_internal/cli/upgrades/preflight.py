@@ -23,14 +23,19 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import (
     Check,
     CheckResult,
     check_start_version,
+    check_stated_version,
     run_preflight_checks,
 )
 from swarmdrill._internal.commands.upgrade.preflight.configuration import check_without_engine
-from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
+from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts, engine_version
 from swarmdrill._internal.commands.upgrade.preflight.sources.backup import read_backups
 from swarmdrill._internal.commands.upgrade.report.checks import exit_status, format_answer, format_checks
 from swarmdrill._internal.commands.upgrade.request import Depth
-from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHECK_ID, check_risks
+from swarmdrill._internal.commands.upgrade.risks.matching import (
+    KNOWN_RISKS_CHECK_ID,
+    check_current_version_known,
+    check_risks,
+)
 from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.lab.machines.build import releases
@@ -66,6 +71,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         raise UsageProblem(error)
     target_version = "" if arguments.after is None else _resolve_target(arguments, settings)
     results = run_checks(arguments, settings, [target_version] if target_version else [])
+    results += check_current_version_known(results)
     status = exit_status(results)
     lines = [
         *format_answer(results, target_version),
@@ -90,6 +96,7 @@ def run_checks(
     rule_files = getattr(arguments, "rules", ())
     if not target_versions and (daemon_text or api_clients or rule_files):
         raise UsageProblem(message("--daemon-json, --api-client and --rules require --to=VERSION"))
+    stated_version = _parse_current(arguments)
     rules = load_rules(rule_files)
     daemon_config = json.loads(daemon_text) if daemon_text else None
     swarms = [*extra_swarms, *_read_sources(arguments)]
@@ -101,19 +108,35 @@ def run_checks(
         results += run_preflight_checks(swarm, *target_versions)
         if current_version:
             results += check_start_version(swarm, current_version)
+        elif stated_version:
+            results += check_stated_version(swarm, stated_version)
     if not target_versions:
         finding = message("not checked: add --to=VERSION")
         results.append(Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, finding, source="Docker"))
-    has_node_versions = any(each.nodes for each in swarms)
-    start_version = "" if has_node_versions else current_version  # with "", the risk rules use the nodes' versions
+    has_node_versions = any(engine_version(node) for each in swarms for node in each.nodes)
+    # With "", the risk rules use the nodes' versions.
+    start_version = "" if has_node_versions else current_version or stated_version
     for previous, target in pairwise([start_version, *target_versions]):  # each hop of the upgrade
         results += check_risks(rules, target, swarms, daemon_config, previous)
         if (daemon_text or api_clients) and target in releases.known_releases():  # a lab can run this version
             results += _check_with_engine(target, daemon_text, api_clients, settings)
         else:
-            why = message("not checked: this needs the target engine; pass the path to its packages as --to")
+            why = message(
+                "not checked: this needs the target engine; rehearse with --from, or pass its packages as --to"
+            )
             results += check_without_engine(target, daemon_config, api_clients, why, rules.default_min_api(target))
     return results
+
+
+def _parse_current(arguments: argparse.Namespace) -> str:
+    """Return the numbers of --current; empty without it. Raises UsageProblem unless it is one exact version."""
+    stated = vars(arguments).get("current")
+    if stated is None:
+        return ""
+    version = _VERSION.fullmatch(stated)
+    if not version or version[1].count(".") < 2:
+        raise UsageProblem(message("--current {word!r}: expected a full version, such as 26.1.5", word=stated))
+    return version[1]
 
 
 def _resolve_target(arguments: argparse.Namespace, settings: Settings) -> str:

@@ -20,6 +20,7 @@ from swarmdrill._internal.cli.upgrades.verdict_summary import summarize_plan
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.default_key import find_key_directory
 from swarmdrill._internal.commands.upgrade.decision import RunMetadata, build_outcome, decide
+from swarmdrill._internal.commands.upgrade.failure_risks import with_deployed_names
 from swarmdrill._internal.commands.upgrade.job import UpgradeJob, UpgradePlan, UpgradeResults
 from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize, format_moves
 from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, UpgradeOutcome
@@ -96,6 +97,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     drill_stacks = stacks.values() if arguments.drill else ()
     workloads_to_check = [swarm_copy.facts] if swarm_copy else [describe_stack(stack) for stack in drill_stacks]
     checks = preflight.run_checks(arguments, lab_settings, target_versions, start_version, workloads_to_check)
+    file_by_stack = {name: stack.file.path.name for name, stack in stacks.items()}
+    checks = [with_deployed_names(each, file_by_stack) for each in checks]
     results.checks = checks if arguments.backup or swarm_copy else [*checks, missing_backup_check()]
     signing_key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
     upgrade_job = UpgradeJob(drill, stacks, results, as_host=arguments.publish_as_host)

@@ -8,7 +8,13 @@ from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.text import collapse_whitespace
 from swarmdrill._internal.cli.command_result import CommandResult, format_json
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult
-from swarmdrill._internal.commands.upgrade.report.checks import RESULT_SYMBOLS, exit_status, format_answer
+from swarmdrill._internal.commands.upgrade.report.checks import (
+    MINOR_SCOPES,
+    RESULT_SYMBOLS,
+    exit_status,
+    format_answer,
+    summarize_minor_risks,
+)
 
 _PROBLEM_RESULTS_WORST_FIRST = (CheckResult.ERROR, CheckResult.WARNING, CheckResult.UNKNOWN)
 
@@ -19,8 +25,9 @@ def summarize_checks(checks: Sequence[Check], target_version: str, terminal_text
         f"{RESULT_SYMBOLS[result]} {each.id}, {localized(each.source)}: {localized(each.finding)}"
         for result in _PROBLEM_RESULTS_WORST_FIRST
         for each in checks
-        if each.result is result
+        if each.result is result and each.scope not in MINOR_SCOPES
     ]
+    reasons += summarize_minor_risks((each.id, each.scope) for each in checks)
     document = {
         "exit_code": int(exit_status(checks)),
         "target": target_version or None,
@@ -41,4 +48,5 @@ def _as_json(check: Check) -> Mapping[str, object]:
         "result": check.result.value,
         **{name: redact(str(text)) for name, text in texts.items()},
         "affected": list(check.risk.names) if check.risk else [],
+        "scope": check.scope,
     }

@@ -1,5 +1,6 @@
 """Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab)."""
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -7,6 +8,7 @@ from functools import reduce
 
 import swarmdrill
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.commands.upgrade.failure_risks import SERVICE_CAUSES, describe_matching_risks
 from swarmdrill._internal.commands.upgrade.images import describe_image_assumptions
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
 from swarmdrill._internal.commands.upgrade.load import (
@@ -17,7 +19,14 @@ from swarmdrill._internal.commands.upgrade.load import (
 )
 from swarmdrill._internal.commands.upgrade.mixed_versions import SERVICE_COMMANDS
 from swarmdrill._internal.commands.upgrade.move_plan import format_moves
-from swarmdrill._internal.commands.upgrade.outcome import FORMAT, Decision, RollbackMethod, StoredCheck, UpgradeOutcome
+from swarmdrill._internal.commands.upgrade.outcome import (
+    FORMAT,
+    Decision,
+    RollbackMethod,
+    StoredCheck,
+    UpgradeOutcome,
+    UpgradeStep,
+)
 from swarmdrill._internal.commands.upgrade.preflight.checks import FROM_VERSION_CHECK_ID, CheckResult
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
@@ -61,6 +70,17 @@ class UpgradeVerdict:
     verdict: Decision
     reasons: Sequence[Message]
     causes: Sequence[str]  # the ids of the NO-GO reasons
+    repeated_causes: Sequence[str] = ()  # those that only repeat an earlier reason, and so need no advice
+
+
+@dataclass(frozen=True)
+class _Failure:
+    """A reason for NO-GO, unless an overloaded host explains it."""
+
+    cause: str
+    finding: Reason
+    lag_seconds: float = 0  # the load generator's lag during its step
+    identity: str = ""  # equal for the same failure after different steps; empty if it cannot repeat
 
 
 @dataclass(frozen=True)
@@ -79,9 +99,9 @@ class RunMetadata:
 def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> UpgradeVerdict:
     """Return NO-GO if there is a finding, else UNKNOWN if the run is in doubt (as after a `lab_failure`), else GO."""
     doubts = [lab_failure] if lab_failure else list(_find_doubts(results))  # the reasons for UNKNOWN
-    findings: list[Reason] = []  # the reasons for NO-GO
-    causes: set[str] = set()
-    for cause, finding, step_lag_seconds in _find_no_go_reasons(results):
+    failures: list[_Failure] = []  # the reasons for NO-GO
+    for failure in _find_no_go_reasons(results):
+        finding, step_lag_seconds = failure.finding, failure.lag_seconds
         # Lag is how far the load generator fell behind its fixed schedule; `late` is its 99th percentile. If that is
         # high for the lab's slowdown factor (`pace`), the host is overloaded, and a timeout is only a doubt.
         worst_lag_seconds = max(step_lag_seconds, results.load.requests.late)
@@ -91,10 +111,43 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
                 doubts.append(_overload_message(step_lag_seconds))
             doubts.append(finding.text)
         else:
-            findings.append(finding)
-            causes.add(cause)
+            failures.append(failure)
+    findings = [each.finding for each in failures]
     decision = _DECISION_BY_VERDICT.get(derive_verdict(findings, doubts, failure_confirmed=True), Decision.NO_GO)
-    return UpgradeVerdict(decision, [*(each.text for each in findings), *doubts], sorted(causes))
+    listed = [*_without_repeats(failures)]
+    causes = {each.cause for each in failures}
+    repeated_causes = causes - {each.cause for each in listed}
+    reasons = [*(each.finding.text for each in listed), *doubts]
+    return UpgradeVerdict(decision, reasons, sorted(causes), tuple(sorted(repeated_causes)))
+
+
+def _without_repeats(failures: Sequence[_Failure]) -> Iterator[_Failure]:
+    seen = set()
+    for failure in failures:
+        if not failure.identity or failure.identity not in seen:
+            seen.add(failure.identity)
+            yield failure
+
+
+def _identify(failed_checks: Sequence[Reason]) -> Iterator[tuple[str, Reason]]:
+    """Give each failure of one observation an identity that outlasts changes of the counts in its text."""
+    occurrences = Counter[str]()  # one subject can have several findings with the same cause
+    for reason in failed_checks:
+        if not reason.subject:
+            key = f"{reason.key}/{reason.text}"
+        elif reason.cause in SERVICE_CAUSES:
+            key = reason.subject
+        else:
+            key = reason.key
+        occurrences[key] += 1
+        yield f"{key}/{occurrences[key]}", reason
+
+
+def _collect_advice(results: UpgradeResults, decision: UpgradeVerdict) -> dict[str, str]:
+    """Return the known risks of the failing services, then the advice for each cause of a NO-GO."""
+    risks = describe_matching_risks(results) if decision.verdict is Decision.NO_GO else {}
+    by_cause = {each: "" if each in decision.repeated_causes else ADVICE_BY_CAUSE[each] for each in decision.causes}
+    return {**risks, **by_cause}
 
 
 def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: RunMetadata) -> UpgradeOutcome:
@@ -137,7 +190,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         not_checked=list_not_checked(notes.checkpoints),
         services=after_upgrade.service_task_counts() if after_upgrade else [],
         nodes=after_upgrade.node_statuses() if after_upgrade else [],
-        advice={cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes},
+        advice=_collect_advice(results, decision),
         coverage=[each for each in build_coverage_table(upgrade_checkpoints) if each.kind != "image"],
         assumptions=[*notes.assumptions, *describe_image_assumptions(notes.missing_images)],
         missing_images=notes.missing_images,
@@ -165,42 +218,54 @@ def _find_coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
     yield from daemon_json.adapt_for_lab(request.daemon_json, request.versions[0]).dropped_keys_message
 
 
-def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float]]:
-    """Yield each NO-GO reason as (cause id, finding, lag in seconds during its step). The lag is 0 if irrelevant.
+def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
+    """Yield each NO-GO reason, as often as it was observed.
 
     An overloaded host can explain a `timeout_finding`, but never a `difference_finding`.
     """
     for check in results.checks:
         if check.result is CheckResult.ERROR:
-            yield "check", difference_finding(message("{check}: {found}", check=check.id, found=check.finding)), 0
-    for step in results.steps:
+            text = message("{check}: {found}", check=check.id, found=check.finding)
+            yield _Failure("check", difference_finding(text))
+    for number, step in enumerate(results.steps, 1):
         title = message("{machines:,} to {version}", machines=step.machines, version=step.version)
         lag_seconds = step.requests.late
-        for cause, problem in step.findings.items():
+        for cause, problem, identity in _list_problems(step, results.notes.step_failures.get(number, ())):
             text = message("{who}: {problem}", who=title, problem=problem)
             finding = difference_finding(text) if cause in _CONCLUSIVE_CAUSES else timeout_finding(text)
-            yield cause, finding, lag_seconds
+            yield _Failure(cause, finding, lag_seconds, identity)
         if results.lost_quorum(step):
             text = message("{who}: management outage of {seconds:.0f} s", who=title, seconds=step.unmanaged)
-            yield "quorum-lost", timeout_finding(text), lag_seconds
+            yield _Failure("quorum-lost", timeout_finding(text), lag_seconds)
     # Skip timeouts that a step has already reported. Keep conclusive failures, which overload cannot excuse.
     reported_by_steps = {text for step in results.steps for text in step.findings.values()}
-    for change in results.changes:  # the differences from the baseline after the upgrade, including timeouts
+    for identity, change in _identify(results.changes):  # the differences from the baseline, including timeouts
         if not (is_timeout(change) and change.text in reported_by_steps):
-            yield "changed", change, 0
+            yield _Failure("changed", change, identity=identity)
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     for rollback in results.rollbacks:
         if rollback.way is RollbackMethod.BACKUP and not rollback.works:  # BACKUP: the one from before the upgrade
             step_number, error = rollback.after, rollback.found
             text = message("rollback from the backup failed after step {n}: {why}", n=step_number, why=error)
-            yield "no-way-back", difference_finding(text), 0
+            yield _Failure("no-way-back", difference_finding(text))
     for each in results.interruptions:
         if each.problem:
             text = message("{case}, and the repair failed: {why}", case=each.name, why=each.problem)
-            yield "not-repaired", difference_finding(text), 0
+            yield _Failure("not-repaired", difference_finding(text))
     if not results.load.unmonitored_targets and not _was_whole_run_overloaded(results):  # the measurements are reliable
         lag_seconds = max((step.requests.late for step in results.steps), default=0)
-        yield from (("over-limit", timeout_finding(each), lag_seconds) for each in _find_exceeded_limits(results))
+        for text in _find_exceeded_limits(results):
+            yield _Failure("over-limit", timeout_finding(text), lag_seconds)
+
+
+def _list_problems(step: UpgradeStep, failed_checks: Sequence[Reason]) -> Iterator[tuple[str, str, str]]:
+    """Yield the cause, text and identity of each problem after a step."""
+    for identity, reason in _identify(failed_checks):
+        yield reason.cause.value, reason.text, identity
+    checked_causes = {each.cause.value for each in failed_checks}
+    for cause, text in step.findings.items():
+        if cause not in checked_causes:
+            yield cause, text, f"{cause}/{text}"
 
 
 def _find_exceeded_limits(results: UpgradeResults) -> Iterator[Message]:

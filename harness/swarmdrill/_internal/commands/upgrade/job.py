@@ -70,6 +70,7 @@ class UpgradeNotes:
     missing_images: list[MissingImage] = field(default_factory=list)
     checkpoints: list[Checkpoint] = field(default_factory=list)
     assumptions: list[Message] = field(default_factory=list)  # besides those about `missing_images`
+    step_failures: dict[int, Sequence[Reason]] = field(default_factory=dict)  # the failed checks, by step number
 
 
 @dataclass

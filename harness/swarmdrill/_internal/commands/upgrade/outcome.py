@@ -8,7 +8,7 @@ from pydantic import ConfigDict, Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.serialization import Text
-from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult
+from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskScope
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
 
 _FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
@@ -31,10 +31,12 @@ class StoredCheck:
     found: Text  # the check's finding
     advice: Text
     of: Text
+    scope: RiskScope | None = None
+    """Set only for a known risk."""
 
     @classmethod
     def from_check(cls, check: Check) -> "StoredCheck":
-        return cls(check.id, check.result, check.finding, check.advice, check.source)
+        return cls(check.id, check.result, check.finding, check.advice, check.source, check.scope)
 
 
 @dataclass(frozen=True, config=_FORBID_EXTRA)

@@ -210,6 +210,8 @@ def _run_steps(
                 step = replace(step, ingress=membership.describe_missing_ingress(machines))
             require_upgrade_at_fault(cluster, step, results)  # raises LabBroken if the lab explains a failure
             results.steps.append(step)
+            if step.failures and results.notes.checkpoints:
+                results.notes.step_failures[len(results.steps)] = results.notes.checkpoints[-1].assess().failures
             if step.problem:
                 break
             engine_history[len(results.steps)] = dict(installer.engine_by_node)

@@ -51,6 +51,14 @@ class CheckResult(StrEnum):
     UNKNOWN = "unknown"
 
 
+class RiskScope(StrEnum):
+    """How closely a known risk concerns this swarm and this upgrade."""
+
+    SPECIFIC = "specific"
+    COMMON = "common"  # nearly every stack has it
+    EXISTING = "existing"  # the current version has it too
+
+
 @dataclass(frozen=True)
 class RiskMatch:
     """The objects of one `kind` that match a known risk, and the unknown values on which the match depends."""
@@ -59,6 +67,8 @@ class RiskMatch:
     names: Sequence[str]
     symptom: str
     undetermined: Sequence[str] = ()
+    scope: RiskScope = RiskScope.SPECIFIC
+    services: Sequence[str] = ()  # the matching services, or those that use the matching networks or volumes
 
 
 @dataclass(frozen=True)
@@ -71,6 +81,10 @@ class Check:
     advice: Message = NO_MESSAGE
     source: str = ""  # the name of what was checked, such as "backup" or a Docker version
     risk: RiskMatch | None = None
+
+    @property
+    def scope(self) -> RiskScope | None:
+        return self.risk.scope if self.risk else None
 
     @property
     def is_requested_but_unchecked(self) -> bool:
@@ -114,6 +128,15 @@ def check_start_version(facts: SwarmFacts, start_version: str) -> Iterator[Check
         )
         advice = message("Pass the path to their packages as --from.")
         yield Check(FROM_VERSION_CHECK_ID, CheckResult.WARNING, finding, advice, facts.source)
+
+
+def check_stated_version(facts: SwarmFacts, stated_version: str) -> Iterator[Check]:
+    """Warn if the nodes do not run `stated_version`, the value of --current."""
+    node_versions = {engine_version(node) for node in facts.nodes} - {""}
+    if others := sorted(each for each in node_versions if parse_version(each) != parse_version(stated_version)):
+        finding = message("your nodes run Docker {versions:,}, so --current was ignored", versions=others)
+        advice = message("If you have upgraded them since, check a newer backup or the swarm itself.")
+        yield Check("current-version", CheckResult.WARNING, finding, advice, facts.source)
 
 
 def missing_backup_check() -> Check:

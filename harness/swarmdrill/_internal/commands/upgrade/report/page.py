@@ -16,7 +16,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
     UpgradeStep,
 )
 from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
-from swarmdrill._internal.commands.upgrade.report.checks import RESULT_SYMBOLS
+from swarmdrill._internal.commands.upgrade.report.checks import MINOR_SCOPES, RESULT_SYMBOLS, summarize_minor_risks
 from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHECK_ID
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import advice_lines, coverage_lines, not_checked_lines
@@ -174,6 +174,10 @@ def _failed_call_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 def _comparison_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     yield from (f"✗ {localized(each)}" for each in outcome.changes)  # the differences from the baseline
+    yield from _comparison_notes(outcome)
+
+
+def _comparison_notes(outcome: UpgradeOutcome) -> Iterator[str]:
     if not outcome.changes and outcome.compared:
         yield message("✓ all objects and nodes match the baseline")
     elif not outcome.changes:
@@ -219,9 +223,13 @@ def _interruption_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield message("upgrade: {name}, {order}", name=outcome.name, order=outcome.order)
     for check in outcome.checks:
-        if check.result is not CheckResult.PASSING or check.id == KNOWN_RISKS_CHECK_ID:
+        is_notable = check.result is not CheckResult.PASSING or check.id == KNOWN_RISKS_CHECK_ID
+        if is_notable and check.scope not in MINOR_SCOPES:
             yield f"  {format_check(check)}"
-    for render in (_step_lines, _failed_call_lines, _comparison_lines, _rollback_lines, _interruption_lines):
+    minor_risks = summarize_minor_risks((each.id, each.scope) for each in outcome.checks)
+    yield from (f"  ! {localized(line)}" for line in minor_risks)
+    # The differences from the baseline are listed once, as reasons below the verdict.
+    for render in (_step_lines, _failed_call_lines, _comparison_notes, _rollback_lines, _interruption_lines):
         yield from (f"  {localized(line)}" for line in render(outcome))
     yield from (f"  {localized(line)}" for line in not_checked_lines(outcome.not_checked))
     yield message("  not covered:")

@@ -7,22 +7,24 @@ Each of these conditions is a list of alternatives, and an alternative holds if 
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskMatch
+from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskMatch, RiskScope
 from swarmdrill._internal.commands.upgrade.preflight.configuration import effective_min_api
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, SwarmFacts
 from swarmdrill._internal.commands.upgrade.risks.fields import is_field_path, match_fields
 from swarmdrill._internal.commands.upgrade.risks.patterns import Value, all_of, any_of, matches, matches_image
-from swarmdrill._internal.commands.upgrade.risks.rules import Condition, Rule, RuleSet
+from swarmdrill._internal.commands.upgrade.risks.rules import RUNTIMES, Condition, Rule, RuleSet
 from swarmdrill._internal.commands.upgrade.risks.subjects import (
     Subject,
     config_attributes,
+    current_versions,
     node_attributes,
     swarm_subjects,
     whole_swarm_subject,
 )
+from swarmdrill._internal.host.tools import parse_version
 
 COVERAGE_CHECK_ID, KNOWN_RISKS_CHECK_ID = "rules-coverage", "known-risks"
 # Descriptions of the attributes that a source can leave undetermined. Others are shown as the rule names them.
@@ -38,6 +40,21 @@ _ATTRIBUTE_DESCRIPTIONS = {
     "tag": message("the image's exact version"),
     "target_version": message("the target's exact version"),
 }
+
+
+@dataclass(frozen=True)
+class _VersionChange:
+    """One step of an upgrade."""
+
+    current: Sequence[str]  # the nodes' versions before it; empty if they are unknown
+    target: str
+    raises_min_api: bool
+
+    @property
+    def changed_attributes(self) -> set[str]:
+        """The attributes through which a rule can match after the step, although it did not match before."""
+        api_attributes = ("min_api", "api_too_old") if self.raises_min_api else ()
+        return {"current_version", "target_version", "direction", *api_attributes}
 
 
 def check_risks(
@@ -64,7 +81,10 @@ def check_risks(
     ) -> list[Check]:
         """Test the subjects, giving each the attributes of `nodes` and `config` too."""
         shared = {"min_api": min_api, **node_attributes(nodes, target_version, previous_version), **config}
-        return _check_source(rule_set, target_version, subjects, shared, source)
+        current = current_versions(nodes, previous_version)
+        raises_min_api = any(parse_version(rule_set.default_min_api(each)) < parse_version(min_api) for each in current)
+        change = _VersionChange(current, target_version, raises_min_api)
+        return _check_source(rule_set, change, subjects, shared, source)
 
     for facts in readable_sources:  # first test each source's subjects, then daemon.json, then report the gaps
         subjects = [*swarm_subjects(facts, min_api)]
@@ -94,8 +114,17 @@ def check_risks(
     yield from _check_coverage(rule_set, target_version)
 
 
+def check_current_version_known(checks: Sequence[Check]) -> Iterator[Check]:
+    """Ask for the current version if it could rule out one of the risks."""
+    description = _ATTRIBUTE_DESCRIPTIONS["current_version"]
+    if any(each.risk and description in each.risk.undetermined for each in checks):
+        text = message("your current Docker version is unknown")
+        advice = message("Add --current=VERSION to see only the risks that this upgrade introduces.")
+        yield Check("current-version", CheckResult.UNKNOWN, text, advice, source=message("your swarm"))
+
+
 def _services_not_checked(rule_set: RuleSet, target_version: str) -> Check:
-    in_range = (each for each in rule_set.rules.values() if matches(target_version, each.versions) is not False)
+    in_range = (each for each in rule_set.rules.values() if rule_set.is_affected(each, target_version) is not False)
     text = message(
         "your services and networks were not checked against {number} known risks; "
         "add a readable --backup, --check-context or --stack",
@@ -125,26 +154,34 @@ def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
 
 
 def _check_source(
-    rule_set: RuleSet, target: str, subjects: Iterable[Subject], shared_attributes: Mapping[str, Value], source: str
+    rule_set: RuleSet,
+    change: _VersionChange,
+    subjects: Iterable[Subject],
+    shared_attributes: Mapping[str, Value],
+    source: str,
 ) -> list[Check]:
     """Return the matches of all rules in one source, or a pass if there are none and the rules cover the target."""
     full_subjects = [
         replace(each, attributes={**shared_attributes, **each.attributes, "name": each.name}) for each in subjects
     ]
-    checks = [check for rule in rule_set.rules.values() for check in _check_rule(rule, target, full_subjects, source)]
-    if checks or not matches(target, rule_set.covered_versions):
+    checks: list[Check] = []
+    for rule in rule_set.rules.values():
+        checks += _check_rule(rule_set, rule, change, full_subjects, source)
+    if checks or not matches(change.target, rule_set.covered_versions):
         return checks
-    text = message("no known risk of Docker {version} applies", version=target)
+    text = message("no known risk of Docker {version} applies", version=change.target)
     return [Check(KNOWN_RISKS_CHECK_ID, CheckResult.PASSING, text, source=source)]
 
 
-def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: str) -> Iterator[Check]:
+def _check_rule(
+    rule_set: RuleSet, rule: Rule, change: _VersionChange, subjects: Sequence[Subject], source: str
+) -> Iterator[Check]:
     """Yield an error for the subjects that certainly match the rule, and a warning for the others that may."""
-    in_range = matches(target, rule.versions)  # None if the target version is too incomplete to tell
+    in_range = rule_set.is_affected(rule, change.target)  # None if the target version is too incomplete to tell
     if in_range is False:
         return
-    certain_names: list[str] = []
-    names_by_unknowns: dict[tuple[str, ...], list[str]] = {}  # possible matches, by undetermined attributes, if any
+    certain: list[Subject] = []
+    possible: list[Subject] = []
     for subject in sorted((each for each in subjects if each.kind == rule.kind), key=lambda each: each.name):
         is_selected = _condition_holds(rule.when, subject)
         is_exempt = _condition_holds(rule.unless, subject)
@@ -152,26 +189,60 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
             continue
         is_determined = None not in (in_range, is_selected, is_exempt)
         if is_determined and _condition_holds(rule.certain, subject):
-            certain_names.append(subject.name)
+            certain.append(subject)
         else:
-            names_by_unknowns.setdefault(_unknown_attributes(rule, subject), []).append(subject.name)
-    if certain_names:
+            possible.append(subject)
+    if certain:  # an error even if the current version has it too, because the input may not be deployed yet
+        yield _report_certain(rule, change.target, certain, source)
+    if possible:
+        yield _report_possible(rule, change, possible, source)
+
+
+def _report_certain(rule: Rule, target: str, subjects: Sequence[Subject], source: str) -> Check:
+    names = [each.name for each in subjects]
+    text = message("Docker {version} affects {names:,}. {symptom}", version=target, names=names, symptom=rule.symptom)
+    risk = RiskMatch(rule.kind, names, rule.symptom, services=_services_of(subjects))
+    return Check(rule.id, CheckResult.ERROR, text, _format_advice(rule), source, risk)
+
+
+def _report_possible(rule: Rule, change: _VersionChange, subjects: Sequence[Subject], source: str) -> Check:
+    names_by_unknowns: dict[tuple[str, ...], list[str]] = {}  # by undetermined attributes, if any
+    for subject in subjects:
+        names_by_unknowns.setdefault(_unknown_attributes(rule, subject), []).append(subject.name)
+    groups = [_format_with_unknowns(names, unknown) for unknown, names in names_by_unknowns.items()]
+    if all(_exists_already(rule, change, each) for each in subjects):
+        scope = RiskScope.EXISTING
         text = message(
-            "Docker {version} affects {names:,}. {symptom}", version=target, names=certain_names, symptom=rule.symptom
+            "The current version may already affect {names:;}. {symptom}", names=groups, symptom=rule.symptom
         )
-        risk = RiskMatch(rule.kind, certain_names, rule.symptom)
-        yield Check(rule.id, CheckResult.ERROR, text, _format_advice(rule), source, risk)
-    if names_by_unknowns:
+    else:
+        scope = RiskScope.COMMON if rule.common else RiskScope.SPECIFIC
         text = message(
             "Upgrading to {version} may affect {names:;}. {symptom}",
-            version=target,
-            names=[_format_with_unknowns(names, unknown) for unknown, names in names_by_unknowns.items()],
+            version=change.target,
+            names=groups,
             symptom=rule.symptom,
         )
-        names = [name for group in names_by_unknowns.values() for name in group]
-        undetermined = [*dict.fromkeys(each for unknowns in names_by_unknowns for each in unknowns)]  # no duplicates
-        risk = RiskMatch(rule.kind, names, rule.symptom, undetermined)
-        yield Check(rule.id, CheckResult.WARNING, text, _format_advice(rule), source, risk)
+    names = [name for group in names_by_unknowns.values() for name in group]
+    undetermined = [*dict.fromkeys(each for unknowns in names_by_unknowns for each in unknowns)]  # no duplicates
+    risk = RiskMatch(rule.kind, names, rule.symptom, undetermined, scope, _services_of(subjects))
+    return Check(rule.id, CheckResult.WARNING, text, _format_advice(rule), source, risk)
+
+
+def _services_of(subjects: Iterable[Subject]) -> list[str]:
+    return sorted({name for each in subjects for name in each.services})
+
+
+def _exists_already(rule: Rule, change: _VersionChange, subject: Subject) -> bool:
+    """Whether every node has this risk before the upgrade, for the same reason as after it."""
+    if rule.every_upgrade or "*" in rule.versions:
+        return False
+    if rule.component in RUNTIMES:  # no source shows which runtimes the nodes have now
+        return False
+    if not change.current or not all(matches(each, rule.versions) for each in change.current):
+        return False
+    reasons = [tests for tests in (*rule.when, *rule.certain) if _alternative_holds(tests, subject) is not False]
+    return all(change.changed_attributes.isdisjoint(tests) for tests in (*reasons, *rule.unless))
 
 
 def _condition_holds(condition: Condition, subject: Subject) -> bool | None:

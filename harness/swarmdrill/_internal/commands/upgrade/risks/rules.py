@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, field as dataclass_field, fields, replace
 from difflib import get_close_matches
 from itertools import chain
 from pathlib import Path
@@ -27,6 +27,7 @@ from swarmdrill._internal.host.tools import parse_version
 
 BUILT_IN_RULES_FILE = Path(__file__).with_name("rules.toml")
 BUILT_IN_RULES_DIRECTORY = Path(__file__).with_name("builtin")
+RUNTIMES = ("containerd", "runc")
 # A condition lists alternatives, of which one must hold. Each maps attributes to patterns, and holds if all its
 # attributes match. So `[{}]` always holds, and `[]` never does.
 Condition = Sequence[Mapping[str, Sequence[str]]]
@@ -44,6 +45,9 @@ class Rule:
     remedy: str
     source: str
     reproduced: str  # the Docker version on which a lab showed the symptom; empty if none has
+    component: str = "docker"  # the program whose `versions` are affected: Docker, or one of `RUNTIMES`
+    common: bool = False  # it matches nearly every stack
+    every_upgrade: bool = False  # it matters even if the current version is affected too
 
 
 @dataclass(frozen=True)
@@ -51,6 +55,24 @@ class RuleSet:
     rules: dict[str, Rule]  # by id
     covered_versions: list[str]  # the ranges of Docker versions for which the rules are complete
     min_api_by_version: dict[str, str]  # the oldest API that a Docker version and later ones accept by default
+    # For each runtime, its versions by the first Docker version that ships them.
+    runtimes: dict[str, dict[str, str]] = dataclass_field(default_factory=dict)
+
+    def is_affected(self, rule: Rule, version: str) -> bool | None:
+        """Whether a Docker version, or the runtime that it ships, is in a rule's range. None if a series is in part."""
+        if rule.component not in RUNTIMES:
+            return matches(version, rule.versions)
+        results = {matches(each, rule.versions) for each in self.shipped_versions(rule.component, version)}
+        return None if len(results) > 1 else next(iter(results), False)
+
+    def shipped_versions(self, runtime: str, version: str) -> list[str]:
+        """Return the runtime's version in a Docker release, or all its versions in a series such as 28.5."""
+        series = parse_version(version)
+        first_release = (*series, 0, 0)[:3]
+        changes = sorted((parse_version(since), shipped) for since, shipped in self.runtimes.get(runtime, {}).items())
+        earlier = [shipped for since, shipped in changes if since <= first_release]
+        later = [shipped for since, shipped in changes if since > first_release and since[: len(series)] == series]
+        return [*earlier[-1:], *later]
 
     def default_min_api(self, version: str) -> str:
         not_newer = (each for each in self.min_api_by_version if parse_version(each) <= parse_version(version))
@@ -69,13 +91,15 @@ def load_rules(files: Sequence[Path] = ()) -> RuleSet:
     for file in (BUILT_IN_RULES_FILE, *sorted(BUILT_IN_RULES_DIRECTORY.glob("*.toml")), *files):
         content = load_toml(file)
         with _prefixing_errors(str(file)):
-            _require_known(content, ("rule", "covers", "min_api"))
+            _require_known(content, ("rule", "covers", "min_api", *RUNTIMES))
             if not content:
                 raise UsageProblem(message("{field} is missing", field="[[rule]]"))
             loaded.rules.update(_parse_rules(content.get("rule", []), loaded.rules))
             if "covers" in content:
                 loaded.covered_versions.extend(_parse_ranges("covers", content["covers"]))
             loaded.min_api_by_version.update(_parse_min_api(content.get("min_api", {})))
+            for runtime in RUNTIMES:
+                loaded.runtimes.setdefault(runtime, {}).update(_parse_shipped(runtime, content.get(runtime, {})))
     return loaded
 
 
@@ -108,14 +132,27 @@ def _parse_rule(table: Mapping[str, Any]) -> Rule:
     kind = texts["kind"]
     if kind not in ATTRIBUTES:
         raise _wrong_value_error("kind", " | ".join(ATTRIBUTES))
+    component = table.get("component", "docker")
+    if component not in ("docker", *RUNTIMES):
+        raise _wrong_value_error("component", " | ".join(("docker", *RUNTIMES)))
     return Rule(
         versions=_parse_ranges("versions", table.get("versions")),
         when=_parse_condition("when", table.get("when", True), kind),
         unless=_parse_condition("unless", table.get("unless", False), kind),
         certain=_parse_condition("certain", table.get("certain", False), kind),
         reproduced="" if table.get("reproduced", False) is False else _parse_text(table, "reproduced"),
+        component=component,
+        common=_parse_flag(table, "common"),
+        every_upgrade=_parse_flag(table, "every_upgrade"),
         **texts,
     )
+
+
+def _parse_flag(table: Mapping[str, object], key: str) -> bool:
+    value = table.get(key, False)
+    if not isinstance(value, bool):
+        raise UsageProblem(message("{field}: expected true or false", field=key))
+    return value
 
 
 def _parse_text(table: Mapping[str, object], key: str) -> str:
@@ -192,6 +229,15 @@ def _parse_min_api(table: object) -> dict[str, str]:
     ):
         return table
     raise _wrong_value_error("min_api", '{ "29.3" = "1.40" }')
+
+
+def _parse_shipped(runtime: str, table: object) -> dict[str, str]:
+    if isinstance(table, dict) and all(
+        is_version_range(f"={since}") and isinstance(shipped, str) and parse_version(shipped)
+        for since, shipped in table.items()
+    ):
+        return table
+    raise _wrong_value_error(runtime, '{ "29.1.2" = "1.3.4" }')
 
 
 def _as_list(value: object) -> list[Any]:

@@ -52,25 +52,29 @@ class Subject:
     digest: str = ""  # of a service's image; rules can test it only as a part of `image`
     # Engine API objects for field paths: `container.Mounts`, for example, is looked up in documents["container"].
     documents: Document = field(default_factory=dict, repr=False)
+    services: Sequence[str] = ()  # the service itself, or those that use the network or volume
 
 
 def swarm_subjects(facts: SwarmFacts, min_api: str) -> Iterator[Subject]:
     """Yield the swarm, its services, swarm-scoped networks and volumes. `min_api` is the target engine's minimum."""
     yield whole_swarm_subject(facts.state_bytes)
     yield from (_service_subject(each, facts, min_api) for each in facts.services)
-    used_network_ids = {id_ for service in facts.services for id_ in _network_ids(service["Spec"])}
+    specs = [each["Spec"] for each in facts.services]
     for network in facts.networks:
         if network.get("Scope") != "local" and not network.get("External"):
+            users = [spec["Name"] for spec in specs if network.get("Id") in _network_ids(spec)]
             attributes = {
                 "driver": network.get("Driver") or "overlay",
                 "subnet": subnets(network),
                 "encrypted": "encrypted" in (network.get("Options") or ()),
                 "config_from": bool(lookup(network, "ConfigFrom.Network")),
-                "used": network.get("Id") in used_network_ids,
+                "used": bool(users),
             }
-            yield Subject("network", network["Name"], attributes, documents={"spec": network})
+            yield Subject("network", network["Name"], attributes, documents={"spec": network}, services=users)
     volumes = {each["Name"]: each for each in (*_mounted_volumes(facts), *facts.cluster_volumes)}  # one per name
-    yield from (Subject("volume", name, {}, documents={"spec": volume}) for name, volume in volumes.items())
+    for name, volume in volumes.items():
+        users = [spec["Name"] for spec in specs if name in _mount_sources(spec)]
+        yield Subject("volume", name, {}, documents={"spec": volume}, services=users)
 
 
 def whole_swarm_subject(state_bytes: int | None = None) -> Subject:
@@ -78,9 +82,14 @@ def whole_swarm_subject(state_bytes: int | None = None) -> Subject:
     return Subject("swarm", message("all nodes"), {"state_mib": state_mib})
 
 
+def current_versions(nodes: Sequence[Document], previous_version: str) -> list[str]:
+    """Return the Docker versions before the upgrade: `previous_version` if given, or else those of the nodes."""
+    return [previous_version] if previous_version else sorted({*map(engine_version, nodes)})
+
+
 def node_attributes(nodes: Sequence[Document], target_version: str, previous_version: str) -> dict[str, Value]:
     """Return the attributes that depend on the nodes. `previous_version`, if given, overrides what they run."""
-    versions = [previous_version] if previous_version else sorted({*map(engine_version, nodes)})
+    versions = current_versions(nodes, previous_version)
     target = parse_version(target_version)
     node_versions = [parse_version(each)[: len(target)] for each in versions if each]  # cut to the target's precision
     architectures = [lookup(each, "Description.Platform.Architecture") for each in nodes]
@@ -117,7 +126,11 @@ def _service_subject(service: Document, facts: SwarmFacts, min_api: str) -> Subj
     attributes = {**_service_attributes(spec, min_api), "pinned": facts.is_pinned(service)}
     _, _, digest = split_image(container.get("Image") or "")
     documents = {"spec": spec, "container": container, "network": networks}
-    return Subject("service", spec["Name"], attributes, digest, documents)
+    return Subject("service", spec["Name"], attributes, digest, documents, services=[spec["Name"]])
+
+
+def _mount_sources(spec: Document) -> list[str]:
+    return [each.get("Source", "") for each in lookup(spec, "TaskTemplate.ContainerSpec.Mounts") or ()]
 
 
 def _network_ids(spec: Document) -> list[str]:
