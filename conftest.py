@@ -1,3 +1,16 @@
-"""Load the swarmdrill pytest plugin."""
+"""Load the swarmdrill pytest plugin, and point a bare `pytest` to the scenarios."""
+
+import pytest
 
 pytest_plugins = ("swarmdrill._internal.pytestplugin.hooks",)
+
+
+def pytest_report_header(config: pytest.Config) -> list[str]:
+    if config.args_source is not pytest.Config.ArgsSource.TESTPATHS:
+        return []
+    return ["These are swarmdrill's own unit tests. To drill real swarms, run `pytest scenarios`."]
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    for line in pytest_report_header(config):  # the header has scrolled away by now
+        terminalreporter.write_line(line)

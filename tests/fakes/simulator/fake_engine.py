@@ -36,6 +36,8 @@ _DERIVED_COLUMNS = {"Needs", "Traits", "Created", "Replicas"}
 _NO_DAEMON = "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?"
 _CONNECTION_CLOSED = 'error during connect: Get "http://engine.sock/v1.45/info": EOF'
 
+_COMPONENTS = [SimpleNamespace(name=name, version="1.0") for name in ("containerd", "runc", "docker-init")]
+
 
 class SimulatedEngine:
     """Implements `Engine` for one simulated machine. The real `replies.classify_reply` classifies the answers."""
@@ -186,7 +188,7 @@ def fake_whales_client(run: Callable[..., str]) -> SimpleNamespace:
                 "swarm", "join-token", "--quiet", *(["--rotate"] if rotate else []), role
             ),
         ),
-        version=lambda: SimpleNamespace(server=SimpleNamespace(version=run("version"))),
+        version=lambda: SimpleNamespace(server=SimpleNamespace(version=run("version"), components=_COMPONENTS)),
         volume=SimpleNamespace(
             create=lambda name: run("volume", "create", name), remove=lambda name: run("volume", "rm", name)
         ),

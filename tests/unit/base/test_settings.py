@@ -25,6 +25,7 @@ VALUES_BY_SOURCE = {
     "workers": ("1", "2", "3"),
     "client": ("yes", "ansible-core", "git,jq"),
     "subnet": ("10.1.1.0/24", "10.1.2.0/24", "10.1.3.0/24"),
+    "node_disk": ("1.5", "2.5", "30.5"),
     "keep": ("failed", "always", "failed"),
     "pause": ("failed:30", "failed:0.5", "failed:90"),
     "export": ("failed", "always", "failed"),
@@ -41,6 +42,7 @@ VALUES_BY_SOURCE = {
 }
 # Each row has a setting, an invalid value, and the advice that the error must give.
 INVALID_VALUES = [
+    *(("node_disk", bad, "expected auto, or a size") for bad in ("0", "nan", "500MB", "GB", "20000")),
     ("provider", "hyperv", "choose one of docker"),
     *(
         ("docker_host", bad, "expected auto, or an address")
@@ -119,7 +121,7 @@ def as_user_text(settings: Settings, name: str) -> str:
             return "no"
         return ",".join(value) if value else "yes"
     if value is None:
-        return {"shard": "all", "pause": "never"}.get(name, "none")  # each setting's word for no value
+        return {"shard": "all", "pause": "never", "node_disk": "auto"}.get(name, "none")  # the word for no value
     if isinstance(value, Path):
         return str(value.relative_to(ROOT))
     return f"{value:g}" if name == "timeout_scale" else str(value)

@@ -194,7 +194,8 @@ class TestProfile:
 
     def test_profile_lists_the_expected_steps(self) -> None:
         containers = ["catalogue", "examples"]
-        containers += ["fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "stock-host"]
+        containers += ["fresh-proof", "fresh-programs", "fresh-debian-13", "fresh-no-terminal"]
+        containers += ["fresh-wheel", "fresh-hosts", "stock-host"]
         containers += ["hosts", "lab", "browser", "procedures", "shop", "upgrades", "challenges", "unit"]
         assert list(profile.steps()) == [
             *containers,

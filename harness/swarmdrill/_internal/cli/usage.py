@@ -22,7 +22,7 @@ _RUNNING_LAB_SETTINGS = _ENGINE_HOST_SETTINGS | {"timeout_scale"}
 _HOST_SETTINGS = _ENGINE_HOST_SETTINGS | {"provider"}
 _BOOT_SETTINGS = _HOST_SETTINGS | {"engine", "subnet", "timeout_scale"}
 _SIZE_SETTINGS = frozenset({"managers", "workers", "even_managers"})
-_LAB_SETTINGS = _BOOT_SETTINGS | _SIZE_SETTINGS | {"client", "registry", "daemon_json"}
+_LAB_SETTINGS = _BOOT_SETTINGS | _SIZE_SETTINGS | {"client", "registry", "daemon_json", "node_disk"}
 _RECORDING_SETTINGS = _REPORT_SETTINGS | {"export", "record_states"}
 _JOB_SETTINGS = _LAB_SETTINGS | _RECORDING_SETTINGS | {"pause", "shard", "profile"}
 # The meanings of exit code 1.
@@ -44,7 +44,9 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
         "inspect": Usage("manager1.tar.gz", failure_meaning=_BAD_BACKUP),
         "diff": Usage("monday.tar.gz tuesday.tar.gz", failure_meaning=message("the backups differ")),
         "verify": Usage(
-            "--max-age=26h manager1.tar.gz", _BOOT_SETTINGS | _RECORDING_SETTINGS | {"daemon_json"}, _BAD_BACKUP
+            "--max-age=26h manager1.tar.gz",
+            _BOOT_SETTINGS | _RECORDING_SETTINGS | {"daemon_json", "node_disk"},
+            _BAD_BACKUP,
         ),
     },
     message("Test your procedure or an upgrade"): {

@@ -16,7 +16,12 @@ from swarmdrill._internal.host import resources
 from swarmdrill._internal.lab.machines import registry, removal, subnets
 from swarmdrill._internal.lab.machines.build import releases
 from swarmdrill._internal.lab.machines.lab import default_lab
-from swarmdrill._internal.lab.machines.planning import check_daemon_json, prepare_engine, require_matching_plan
+from swarmdrill._internal.lab.machines.planning import (
+    check_daemon_json,
+    prepare_engine,
+    require_disk_size,
+    require_matching_plan,
+)
 
 
 def check_host(settings: Settings, *, lab_count: int) -> None:
@@ -40,6 +45,7 @@ def check_host(settings: Settings, *, lab_count: int) -> None:
         require_matching_plan(default_lab(), settings)
         return
     provider.require_room(lab_count * settings.machines)
+    require_disk_size(provider, settings)
     if settings.subnet != "auto":
         subnets.validate_subnet(settings.subnet, provider.host, settings.origin["subnet"])
     prepare_engine(provider, release)

@@ -123,7 +123,10 @@ def test_up_plans_for_the_requested_provider(
 
 
 def test_status_does_not_create_a_plan(lab: Path) -> None:
-    assert load_vagrantfile(lab, "status").returncode == 0
+    result = load_vagrantfile(lab, "status")
+    assert result.returncode == 0
+    # A machine without a provider would make Vagrant recommend VirtualBox.
+    assert result.stdout.splitlines() == [f"{name} docker" for name in MANAGERS]
     assert swarmdrill_calls(lab) == []
 
 

@@ -1,14 +1,19 @@
-"""The exit status of `swarmdrill status` with several labs."""
+"""The exit status of `swarmdrill status` with several labs, and with managers that are down."""
 
 import argparse
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import MagicMock
 
 import pytest
 
 from swarmdrill._internal.base.errors import ExitStatus
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.cli.labs import status
+from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
+from swarmdrill._internal.lab.swarm.views import ManagerView, NodeView
 
 HEALTHY = ExitStatus.GOOD
 UNHEALTHY = ExitStatus.FAILED
@@ -33,3 +38,22 @@ def test_unhealthy_lab_outranks_an_unreachable_one(
     statuses = iter(labs)
     monkeypatch.setattr(status, "_print_lab_status", lambda *_: next(statuses))
     assert status.run(argparse.Namespace(), Settings.read({}, lambda _: None)) is expected
+
+
+@pytest.mark.parametrize(("down", "expected"), [("", HEALTHY), ("c", UNHEALTHY), ("abc", UNREACHABLE)])
+def test_surviving_managers_are_shown(down, expected, monkeypatch, capsys) -> None:
+    def read_view(name: str) -> ManagerView:
+        if name in down:
+            raise MachineUnreachable(message("connection refused"))
+        return ManagerView(name, (NodeView("1", "a", "ready", "active", "reachable", is_leader=True),))
+
+    cluster = MagicMock(on_each=lambda action, _: {name: action(SimpleNamespace(engine=name)) for name in "abc"})
+    plan = SimpleNamespace(provider="docker", engine="26.1.5", subnet="10.213.0.0/24")
+    lab = MagicMock(directory=Path("default"), plan=lambda: plan)
+    monkeypatch.setattr(status.registry, "provider_of_lab", MagicMock())
+    monkeypatch.setattr(status.Cluster, "of", lambda *_: cluster)
+    monkeypatch.setattr(status, "read_manager_view", read_view)
+    assert status._print_lab_status(lab, Clock(1)) is expected
+    output = capsys.readouterr().out
+    for name in "abc":
+        assert (f"{name} is down" if name in down else f"{name} reports leader a") in output

@@ -57,6 +57,7 @@ class Settings:
         origin: each value's source by option name: `--managers`, `SWARMDRILL_MANAGERS` or `swarmdrill_managers`.
         named: the options that were set explicitly.
         limit_disks: whether container nodes have a disk of fixed size. Otherwise they can fill the host's.
+        node_disk: the size of that disk in GB; None to derive it from the host's free space.
     """
 
     provider: str
@@ -86,6 +87,7 @@ class Settings:
     named: frozenset[str] = field(default=frozenset(), compare=False)
     daemon_json: Path | None = None
     limit_disks: bool = True
+    node_disk: float | None = None
 
     @property
     def machines(self) -> int:
@@ -158,6 +160,16 @@ def _parse_pause(text: str) -> Pause | None:
     if when != "failed" or not 0 < limit < math.inf:
         raise ValueError
     return Pause(limit)
+
+
+def _parse_node_disk(text: str) -> float | None:
+    """Parse `20GB`, `20G` or `20` into gigabytes; return None for `auto`. Raises ValueError."""
+    if text == "auto":
+        return None
+    gigabytes = float(re.sub(r"(?i)GB?$", "", text))
+    if not 1 <= gigabytes <= 10_000:
+        raise ValueError
+    return gigabytes
 
 
 def _source_and_value(
@@ -237,6 +249,10 @@ def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         pause = _parse_pause(values["pause"])
     except ValueError:
         raise invalid("pause", message("expected `never`, `failed` or `failed:MINUTES`")) from None
+    try:
+        node_disk = _parse_node_disk(values["node_disk"])
+    except ValueError:
+        raise invalid("node_disk", message("expected auto, or a size from 1GB to 10000GB")) from None
     # Symlinks are not resolved, because an offline check can read this file from a pipe.
     has_daemon_json = values["daemon_json"] != locations.NO_FILE
     daemon_json = locations.resolve_in_project(values["daemon_json"]) if has_daemon_json else None
@@ -266,6 +282,7 @@ def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         profile=read_file_path("profile"),
         origin=origin,
         daemon_json=daemon_json,
+        node_disk=node_disk,
     )
 
 

@@ -96,6 +96,11 @@ OPTIONS: tuple[Option, ...] = (
         ),
     ),
     Option("even_managers", "no", message("allow an even number of managers (adds no fault tolerance)"), is_flag=True),
+    Option(
+        "node_disk",
+        "auto",
+        message("disk size of each container node, such as 20GB; auto shares the host's free space among the nodes"),
+    ),
     Option("subnet", "auto", message("subnet of the lab's network, a /24 such as 10.213.7.0/24, or auto")),
     Option("registry", "no", message("let nodes pull images from a registry"), is_flag=True),
     Option("keep", "never", message("leave the lab running after the session"), KEEP_CHOICES),

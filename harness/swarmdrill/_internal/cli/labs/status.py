@@ -13,7 +13,10 @@ from swarmdrill._internal.cli.printing import print_message
 from swarmdrill._internal.cli.progress import reap_dead_labs, show_progress
 from swarmdrill._internal.lab.machines import hosts, registry
 from swarmdrill._internal.lab.machines.lab import Lab, own_labs
+from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
 from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.views import ManagerView, read_manager_view
 
 
 def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -51,13 +54,26 @@ def _print_lab_status(lab: Lab, clock: Clock) -> ExitStatus:
         )
         print_message(note)
         with closing(Cluster.of(lab, clock)) as cluster:
-            views = cluster.views().values()
+            views = cluster.on_each(_read_view, cluster.managers)
     except (LabBroken, UsageProblem) as problem:
         print(redact(localized(message("  lab {name} cannot be queried: {problem}", name=name, problem=problem))))
         return ExitStatus.LAB_BROKE
-    for view in views:
+    for manager, view in views.items():
+        if view is None:
+            print(f"  {localized(message('{machine} is down or cannot be reached by ssh', machine=manager))}")
+            continue
         print(f"  {localized(view.describe())}")
         for node in view.nodes:
             role = "leader" if node.is_leader else node.reachability or "worker"
             print(f"    {node.hostname:<10} {node.state:<8} {node.availability:<8} {role:<11} {node.id}")
-    return ExitStatus.GOOD if all(view.is_healthy() for view in views) else ExitStatus.FAILED
+    if not any(views.values()):
+        return ExitStatus.LAB_BROKE
+    return ExitStatus.GOOD if all(view and view.is_healthy() for view in views.values()) else ExitStatus.FAILED
+
+
+def _read_view(manager: Machine) -> ManagerView | None:
+    """Return the manager's view, or None if its machine is down."""
+    try:
+        return read_manager_view(manager.engine)
+    except MachineUnreachable:
+        return None

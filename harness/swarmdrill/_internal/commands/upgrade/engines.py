@@ -65,6 +65,7 @@ class DockerInstaller:
     workarounds: list[Message] = field(default_factory=list)  # what was done to get past Docker's bugs, for the report
     prepare_replacement: Callable[[Machine], None] | None = None  # configures a new node while its Docker is stopped
     image_tracker: ImageTracker | None = None  # reloads the images that an engine change makes a node lose
+    runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
 
     @property
     def cluster(self) -> Cluster:
@@ -107,8 +108,19 @@ class DockerInstaller:
         for machine in machines:
             version = releases.find_release(self.engine_by_node[machine.name]).version
             require_version(machine.engine, version)
+            self.record_runtimes(machine)
             upgrade.wait_for_listed_version(self.cluster, machine, version)
         self.cluster.wait_ready()
+
+    def record_runtimes(self, machine: Machine) -> None:
+        """Note the containerd and runc of the node's release. Vendors ship one Docker version with different ones."""
+        release = self.engine_by_node[machine.name]
+        if release in self.runtimes:
+            return
+        server = machine.engine.ask(lambda client: client.version().server, why=message("read the Docker version"))
+        components = (server.components if server else None) or ()
+        runtimes = [f"{each.name} {each.version}" for each in components if each.name in ("containerd", "runc")]
+        self.runtimes[release] = ", ".join(runtimes)
 
     def stage_packages(self, machines: Sequence[Machine], engine: str) -> Message:
         """Copy the packages to the nodes; return why an in-place install is impossible, or an empty message."""

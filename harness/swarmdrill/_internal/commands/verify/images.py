@@ -8,8 +8,8 @@ from pathlib import Path
 
 from swarmdrill._internal.backup.inspector.objects import StoredObject
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.lab.machines.node_disks import image_load_error
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
@@ -36,7 +36,7 @@ def load_archives(machine: Machine, archives: Sequence[Path]) -> None:
     for archive in archives:
         reply = machine.engine.docker("load", "--quiet", "--input", str(archive), why=why, timeout=LOAD_SECONDS)
         if not reply.succeeded:
-            raise UsageProblem(message("{file} cannot be loaded: {why}", file=archive, why=reply.text))
+            raise image_load_error(archive, machine.name, reply.text)
 
 
 def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Sequence[Path]) -> LabImages:

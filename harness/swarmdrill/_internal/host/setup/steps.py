@@ -1,6 +1,7 @@
 """Run setup steps, printing a progress line for each and the command that failed."""
 
 import shlex
+import shutil
 import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -10,6 +11,7 @@ from swarmdrill._internal.base import programs
 from swarmdrill._internal.base.errors import SwarmdrillError
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Argument, message
+from swarmdrill._internal.base.text import truncate_to_width
 
 TAIL_LINES = 15
 
@@ -29,7 +31,8 @@ def step(key: str, /, **args: Argument) -> Iterator[None]:
     started = time.monotonic()
     is_terminal = sys.stdout.isatty()
     if is_terminal:
-        print(localized(f"  … {localized(title)}"), end="\r", flush=True)
+        width = shutil.get_terminal_size().columns - 1  # a wrapped line could not be overwritten
+        print(truncate_to_width(localized(f"  … {localized(title)}"), width), end="\r", flush=True)
     mark = "✗"
     try:
         yield

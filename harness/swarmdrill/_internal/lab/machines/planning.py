@@ -36,11 +36,15 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
     provider = registry.selected_provider(settings)
     provider.require()
     provider.require_room(settings.machines)
+    require_disk_size(provider, settings)
     image_or_box = prepare_engine(provider, release)
     client_image = _prepare_client_image(settings, provider, release)
     lab.directory.mkdir(parents=True, exist_ok=True)
     network, subnet = provider.claim_network(lab.id, lab.directory, settings.subnet)
-    options = provider.machine_options(lab.id, lab.directory, image_or_box)
+    options = dict(provider.machine_options(lab.id, lab.directory, image_or_box))
+    if options.get("disk") and not lab.belongs_to_trainee:  # a class has its own limits
+        disk_bytes = choose_disk_bytes(provider, settings)
+        options["disk"] = options["disk"] if disk_bytes is None else disk_bytes
     plan = Plan(
         id=lab.id,
         provider=settings.provider,
@@ -49,7 +53,7 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         subnet=subnet,
         registry=settings.registry,
         pace=provider.pace(),  # the factor for all timeouts
-        machine=options if settings.limit_disks else {**options, "disk": 0},  # 0: no size limit
+        machine=options,
         nodes=_plan_nodes(settings, subnet, client_image),
         docker_host=provider.host.engine,
         definition=_definition_path(provider.definition),
@@ -59,6 +63,21 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
     _ensure_ssh_key(lab)
     lab.store_plan(plan)
     return plan
+
+
+def require_disk_size(provider: Provider, settings: Settings) -> None:
+    """Raise UsageProblem if the nodes cannot have the size of --node-disk."""
+    if settings.node_disk is not None:
+        choose_disk_bytes(provider, settings)
+
+
+def choose_disk_bytes(provider: Provider, settings: Settings) -> int | None:
+    """Return the size of a node's disk: 0 for no limit, None if the provider fixes it. Raises UsageProblem."""
+    if isinstance(provider, Containers):
+        return provider.choose_disk_bytes(settings)
+    if settings.node_disk is not None:
+        raise UsageProblem(message("{origin} applies only to container nodes.", origin=settings.origin["node_disk"]))
+    return None if settings.limit_disks else 0
 
 
 def check_daemon_json(settings: Settings) -> list[Message]:

@@ -12,7 +12,11 @@ from swarmdrill._internal.host.host import Host
 
 # A private range (RFC 1918) that Docker does not use (172.16/12, 192.168/16), and that Swarm reaches late: it allocates
 # overlay networks upwards from 10.0.0.0.
-POOL = ipaddress.ip_network("10.213.0.0/16")
+POOL = ipaddress.IPv4Network("10.213.0.0/16")
+# For hosts that route all of `POOL`, as over a company's VPN. The last is reserved for test networks (RFC 2544).
+_FALLBACK_POOLS = tuple(map(ipaddress.IPv4Network, ("172.29.0.0/16", "192.168.224.0/19", "198.19.0.0/16")))
+# A wider route only replaces the default one, like a full tunnel's 0.0.0.0/1 and 128.0.0.0/1.
+_WIDEST_NETWORK_PREFIX = 8
 
 
 def validate_subnet(text: str, host: Host, option_name: str = "--subnet") -> ipaddress.IPv4Network:
@@ -25,9 +29,10 @@ def validate_subnet(text: str, host: Host, option_name: str = "--subnet") -> ipa
     if subnet.prefixlen != 24 or not subnet.is_private:
         reason = message("{origin} {text}: must be a private /24, such as 10.213.7.0/24", origin=option_name, text=text)
         raise UsageProblem(reason)
-    if any(subnet.overlaps(route) for route in _routes(host)):
+    if overlapping := [name for route, name in _routes(host).items() if subnet.overlaps(route)]:
         reason = message(
-            "{origin} {text}: this host already has a route to that subnet; choose another or auto",
+            "{origin} {text}: this host already has a route to that subnet ({routes:,}); choose another or auto",
+            routes=overlapping,
             origin=option_name,
             text=text,
         )
@@ -36,20 +41,29 @@ def validate_subnet(text: str, host: Host, option_name: str = "--subnet") -> ipa
 
 
 def free_subnets(host: Host) -> Iterator[ipaddress.IPv4Network]:
-    """Yield the pool's subnets that the host does not route, in order. The provider may still reject one."""
+    """Yield the unrouted subnets of the first pool that has any, in order. The provider may still reject one."""
     routes = _routes(host)
-    for candidate in POOL.subnets(new_prefix=24):
-        if not any(candidate.overlaps(route) for route in routes):
-            yield ipaddress.IPv4Network(candidate)
+    for pool in (POOL, *_FALLBACK_POOLS):
+        if free := [each for each in pool.subnets(new_prefix=24) if not any(map(each.overlaps, routes))]:
+            yield from free
+            return
 
 
 def claim_subnet(requested: str, create: Callable[[str], None], host: Host, *, in_use_error: str) -> str:
     """Call `create` with the requested subnet, or with free subnets in turn for "auto". Return the one that worked.
 
     `in_use_error` is the client's error text for a subnet in use. Raises UsageProblem if the requested subnet is
-    unavailable, and LabBroken if the pool is exhausted.
+    unavailable or the host routes every pool, and LabBroken if the provider rejects every free subnet.
     """
-    candidates = free_subnets(host) if requested == "auto" else [validate_subnet(requested, host)]
+    candidates = list(free_subnets(host)) if requested == "auto" else [validate_subnet(requested, host)]
+    if not candidates:
+        pools = (POOL, *_FALLBACK_POOLS)
+        text = message(
+            "This host's routes cover every subnet that labs use ({routes:,}). Name a free private /24 with --subnet, "
+            "or disconnect the VPN.",
+            routes=[name for route, name in _routes(host).items() if any(map(route.overlaps, pools))],
+        )
+        raise UsageProblem(text)
     for candidate in candidates:
         try:
             create(str(candidate))
@@ -61,11 +75,16 @@ def claim_subnet(requested: str, create: Callable[[str], None], host: Host, *, i
                 raise
         else:
             return str(candidate)
-    raise LabBroken(message("every /24 of {pool} is taken: run `swarmdrill clean`", pool=str(POOL)))
+    pool = next(each for each in (POOL, *_FALLBACK_POOLS) if each.overlaps(candidates[0]))
+    raise LabBroken(message("every /24 of {pool} is taken: run `swarmdrill clean`", pool=str(pool)))
 
 
-def _routes(host: Host) -> list[ipaddress.IPv4Network]:
-    """Return the networks that the host routes, except the default route."""
+def _routes(host: Host) -> dict[ipaddress.IPv4Network, str]:
+    """Return the networks that the host routes, each with a text such as `10.0.0.0/8 dev tun0`."""
     result = host.run(["ip", "-json", "-4", "route"], timeout=programs.CALL_TIMEOUT_SECONDS)
-    routes = json.loads(result.stdout or "[]")
-    return [ipaddress.IPv4Network(route["dst"]) for route in routes if route["dst"] != "default"]
+    routes = {}
+    for route in json.loads(result.stdout or "[]"):
+        network = ipaddress.IPv4Network("0.0.0.0/0" if route["dst"] == "default" else route["dst"])
+        if network.prefixlen >= _WIDEST_NETWORK_PREFIX:
+            routes[network] = f"{network} dev {route['dev']}" if "dev" in route else str(network)
+    return routes

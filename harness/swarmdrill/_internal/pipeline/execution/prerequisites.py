@@ -16,6 +16,7 @@ from swarmdrill._internal.base.programs import ClientFailed
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.machines.lab import Lab
+from swarmdrill._internal.lab.machines.node_disks import image_load_error
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.execution.supplied_images import tag_aliases
@@ -167,7 +168,7 @@ def load_images_and_volumes(
                 continue
             reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
             if not reply.succeeded:
-                raise UsageProblem(message("{file} cannot be loaded: {why}", file=image or file, why=reply.text))
+                raise image_load_error(image or file, node.name, reply.text)
             if is_pinned_by_digest:  # `docker load` drops digests, so a tag has to stand for the digest
                 loaded_image_id = reply.stdout.split()[-1]
                 node.engine.docker("tag", loaded_image_id, pinned_tag(image), why=why).or_raise()

@@ -11,7 +11,7 @@ from typing import ClassVar
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.programs import CALL_TIMEOUT_SECONDS
-from swarmdrill._internal.base.settings import suggest_command
+from swarmdrill._internal.base.settings import Settings, suggest_command
 from swarmdrill._internal.host import inotify, kernel, resources, support
 from swarmdrill._internal.host.address import redact_address
 from swarmdrill._internal.host.engine import query_engine
@@ -30,9 +30,9 @@ IPVS_PROC_FILE = kernel.proc_file(kernel.IP_VS)
 LOOP_CONTROL = Path("/dev/loop-control")
 # Per machine: two copies of a raft directory (2 x 128 MB preallocated), the unpacked workload image, logs.
 BYTES_PER_MACHINE = 600_000_000
-# A machine's disk is as large as a virtual machine's, but at most the host's free space / `FREE_SPACE_DIVISOR`. A lab
-# of seven machines with full disks then still leaves some space.
-DISK_BYTES = 8_000_000_000
+# By default, a lab's machines and the host get equal shares of the free space. A share is at most `DISK_BYTES`, and the
+# space is divided into at most `FREE_SPACE_DIVISOR` shares, so a lab of up to seven machines cannot fill the host.
+DISK_BYTES = 64_000_000_000
 FREE_SPACE_DIVISOR = 8
 
 COMMON_RUN_ARGS = (
@@ -185,7 +185,9 @@ class Containers:
         """Return the `docker run` arguments, volume and disk size in bytes for machines with the image `made_from`."""
         privileges = privilege_probe.probe_privileges(made_from, self.host)
         machine_limits = limits.limits_for_lab(directory)
-        disk_limit = limits.DISK_BYTES if machine_limits else DISK_BYTES
+        disk_bytes = self._share_of_free_space(FREE_SPACE_DIVISOR)
+        if machine_limits:
+            disk_bytes = min(disk_bytes, limits.DISK_BYTES)
         return {
             "image": made_from,
             "run_arguments": [
@@ -197,14 +199,33 @@ class Containers:
                 *("--label", f"{LAB_LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}"),
             ],
             "volume": self._volume_mount(lab, directory),  # the Vagrantfile names it, so that it outlives the container
-            "disk": min(self._disk_bytes(), disk_limit) if privileges.own_disk else 0,
+            "disk": disk_bytes if privileges.own_disk else 0,
         }
 
-    def _disk_bytes(self) -> int:
-        """Return the size of a machine's disk. It is sparse, so only used blocks take space on the host."""
+    def choose_disk_bytes(self, settings: Settings) -> int:
+        """Return the size of each machine's disk, or 0 for no limit. Raises UsageProblem if not even one disk fits.
+
+        Disks are sparse, so a requested size may overcommit the host: often only one node holds the data.
+        """
+        if settings.node_disk is None:
+            shares = min(settings.machines + 1, FREE_SPACE_DIVISOR)
+            return self._share_of_free_space(shares) if settings.limit_disks else 0
+        root, requested = self._data_root(), round(settings.node_disk * 1e9)
+        if root.exists() and (free := shutil.disk_usage(root).free) < requested:
+            problem = message(
+                "{origin} asks for {size:g} GB, but {root} has only {free:.1f} GB free. Lower it, or free some space.",
+                origin=settings.origin["node_disk"],
+                size=settings.node_disk,
+                root=root,
+                free=free / 1e9,
+            )
+            raise UsageProblem(problem)
+        return requested
+
+    def _share_of_free_space(self, shares: int) -> int:
         root = self._data_root()
-        free = shutil.disk_usage(root).free if root.exists() else DISK_BYTES * FREE_SPACE_DIVISOR
-        return max(min(DISK_BYTES, free // FREE_SPACE_DIVISOR), BYTES_PER_MACHINE)
+        free = shutil.disk_usage(root).free if root.exists() else DISK_BYTES  # a remote engine's is unknown
+        return max(min(DISK_BYTES, free // shares), BYTES_PER_MACHINE)
 
     def storage_directories(self) -> list[Path]:
         """Return the directories that hold the nodes' files. Raises UsageProblem if the engine is on another host."""
