@@ -51,6 +51,13 @@ def drill():
     return read_drill(DRAFT).drill
 
 
+def check_draft():
+    """Run `certify --check`, with the built-in image in place of those that this host lacks."""
+    stack = Path("compose.yaml")
+    stack.write_text(re.sub("image: .*", "image: nginx", stack.read_text()))
+    return main([*CHECK, str(DRAFT)])
+
+
 def lab_service(key):
     return load_stack(read_drill(DRAFT), drill().all_stacks[0], {}).services[key]
 
@@ -91,7 +98,7 @@ def test_a_known_tool_gets_a_complete_drill_beside_the_ordinary_one(init, servic
     assert left_out in drill().data.volumes  # so that its loss fails the drill
     assert "app_vault" not in drill().data.volumes
     assert drill().data.databases[0].service == "app_db"
-    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.GOOD
+    assert check_draft() == ExitStatus.GOOD
     assert "swarm-backup" in read_drill(Path("drill.yaml")).drill.backup[0].run
 
 
@@ -142,7 +149,7 @@ def test_a_destination_on_nfs_or_with_a_path_of_this_host_becomes_a_lab_director
     init(db=DB, nightly=DUMPER | {"volumes": [f"{source}:/backups"]}, vault=nfs)
     assert drill().keep == [lab_service("nightly")["volumes"][0]["source"]] == ["/srv/lab-backups-1"]
     assert not drill().data.binds
-    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.GOOD
+    assert check_draft() == ExitStatus.GOOD
     assert "does not check" not in capsys.readouterr().err
 
 
@@ -205,10 +212,10 @@ def test_an_unknown_backup_has_two_lines_to_fill_in(init, service, capsys):
     assert output.startswith("app_nightly looks like a backup")
     places = re.findall(rf"({DRAFT}:\d+): fill in", output)
     assert len(places) == 2
-    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.BAD_REQUEST
+    assert check_draft() == ExitStatus.BAD_REQUEST
     assert places[0] in capsys.readouterr().err
     DRAFT.write_text(DRAFT.read_text().replace("# FILL IN", "command"))
-    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.GOOD
+    assert check_draft() == ExitStatus.GOOD
     assert drill().keep == ["app_vault"]
 
 
@@ -217,6 +224,12 @@ def test_a_scheduled_job_is_started_and_needs_only_its_restore(init):
     assert init(db=DB, nightly=job).startswith("Found a backup: swarm-cronjob starts app_nightly.")
     assert DRAFT.read_text().count("FILL IN") == 1
     assert yaml.safe_load(DRAFT.read_text())["keep"] == ["app_vault"]
+
+
+@pytest.mark.parametrize(("delay", "blanks"), [("24h", 1), ("2m", 2)])
+def test_a_long_restart_delay_is_a_schedule(init, delay, blanks):
+    init(db=DB, nightly={"image": "ours/db-backup", "deploy": {"restart_policy": {"delay": delay}}})
+    assert DRAFT.read_text().count("FILL IN") == blanks
 
 
 def test_look_alikes_are_no_backup(init):
@@ -258,7 +271,7 @@ def test_check_warns_of_a_backup_service_in_an_open_lab(init, network, capsys):
 def test_a_redirect_that_cannot_work_is_rejected(init, entry, error, capsys):
     init(web=WEB, nightly=OFFEN)
     DRAFT.write_text(f"{DRAFT.read_text()}redirect: {{{entry}}}\n")
-    assert main([*CHECK, "--stand-in", str(DRAFT)]) == ExitStatus.BAD_REQUEST
+    assert check_draft() == ExitStatus.BAD_REQUEST
     assert error in capsys.readouterr().err
 
 

@@ -8,12 +8,14 @@ from functools import cached_property
 from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.base.documents.text_file import read_text
+from swarmdrill._internal.base.durations import parse_seconds
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.pipeline.stacks import placement
 from swarmdrill._internal.pipeline.stacks.needs import is_bound_volume
 from swarmdrill._internal.pipeline.stacks.resolved import Model, ResolvedStack, section
 from swarmdrill._internal.pipeline.stacks.substitutes import needs_remote_storage
 
+_SCHEDULE_SECONDS = 900
 _VOLUMES = PurePosixPath("/var/lib/docker/volumes")
 
 
@@ -68,9 +70,10 @@ class StackService:
 
     @property
     def is_on_demand(self) -> bool:
-        """Whether it is a job, or has no replicas until something starts it."""
+        """Whether it is a job, has no replicas until something starts it, or has its schedule as its restart delay."""
         is_job = str(section(self.model, "deploy").get("mode")).endswith("-job")
-        return is_job or not placement.required_node_count(self.model)
+        delay = parse_seconds(str(section(self.model, "deploy", "restart_policy").get("delay"))) or 0
+        return is_job or delay >= _SCHEDULE_SECONDS or not placement.required_node_count(self.model)
 
     @cached_property
     def mounts(self) -> list[NodeMount]:
