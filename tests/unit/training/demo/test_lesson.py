@@ -68,8 +68,9 @@ def test_every_recording_renders_as_a_self_contained_lesson(tmp_path: Path, name
     demo_pages = list(build_pages(recordings.load_recording(name).events, claims={}, language=language))
     introduction, ending = demo_pages[0], demo_pages[-1]
     first_question = next(each for each in demo_pages if each.kind is PageKind.QUESTION)
-    assert introduction.prose[0] in visible
-    assert first_question.heading in visible
+    assert introduction.prose[0].replace("`", "") in visible
+    assert first_question.heading.replace("`", "") in visible
+    assert "`" not in re.sub(r"(?s)<(pre|script|style)>.*?</\1>", "", html)
     # A "gate" is the <details> that hides the rest of the lesson after a question.
     _, _, after_first_gate = html.partition('<details class="gate">')
     assert f'id="step-{ending.step}"' in after_first_gate

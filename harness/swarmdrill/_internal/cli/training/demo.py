@@ -1,6 +1,7 @@
 """Present a scenario step by step, live or from a recording (`swarmdrill demo`)."""
 
 import argparse
+import shutil
 import sys
 from pathlib import Path
 
@@ -24,6 +25,7 @@ from swarmdrill._internal.training.demo import asciicast, player, recordings
 from swarmdrill._internal.training.demo.page_builder import build_pages
 from swarmdrill._internal.training.demo.player import LiveLab, PageCursor
 from swarmdrill._internal.training.demo.recordings import RecordedRun
+from swarmdrill._internal.training.demo.screenfuls import fill_screens
 
 LIST_ACTION = "list"
 MAX_PAUSE_SECONDS = 3600
@@ -77,6 +79,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if recorded_run is None:
         return _present_live(arguments, settings)
     pages = build_pages(recorded_run.events, all_claims(), current_language())
+    if _is_interactive(arguments) and not _is_full_screen(arguments):
+        pages = fill_screens(pages, *shutil.get_terminal_size(player.DEFAULT_TERMINAL_SIZE))
     return _present(PageCursor(pages), arguments, lab=None)
 
 
@@ -143,6 +147,10 @@ def _is_full_screen(arguments: argparse.Namespace) -> bool:
     return bool(arguments.served or (arguments.view and screens.is_terminal()))
 
 
+def _is_interactive(arguments: argparse.Namespace) -> bool:
+    return arguments.auto is None and bool(arguments.pace or screens.is_terminal())
+
+
 def _present(cursor: PageCursor, arguments: argparse.Namespace, lab: LiveLab | None) -> ExitStatus:
     if _is_full_screen(arguments):
         from swarmdrill._internal.training.demo.screen import DemoScreen  # noqa: PLC0415  (an extra, and slow to load)
@@ -150,8 +158,7 @@ def _present(cursor: PageCursor, arguments: argparse.Namespace, lab: LiveLab | N
         screen = DemoScreen(cursor, arguments.auto, arguments.first, lab)
         screen.run()
         return ExitStatus.LAB_BROKE if screen.return_code else ExitStatus.GOOD
-    is_interactive = arguments.auto is None and (arguments.pace or screens.is_terminal())
-    pause_seconds = None if is_interactive else (arguments.auto or 0.0)  # None waits for Enter
+    pause_seconds = None if _is_interactive(arguments) else (arguments.auto or 0.0)  # None waits for Enter
     player.play(cursor, pause_seconds, arguments.first)
     return ExitStatus.GOOD
 

@@ -35,6 +35,11 @@ NARRATIONS = (
         message("Which backup does the restore choose?"),
     ),
     Narration(
+        r"^(backup \{\w+\}|restore)$",
+        message("The drill runs the procedure's own commands, unchanged."),
+        message("What does the script print, and what is its exit code?"),
+    ),
+    Narration(
         r"^(boot|build|download|upload|add the box) |golden",
         message("The drill needs disposable nodes."),
         message("A manager consists of its Docker Engine, its log and its certificate."),

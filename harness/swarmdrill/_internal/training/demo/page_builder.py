@@ -4,7 +4,8 @@ Each step is shown with its purpose and output. The summary lists the tested cla
 A swarm state is the set of objects that a manager or backup holds, and pages label each distinct one with a letter.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -41,7 +42,7 @@ from swarmdrill._internal.training.demo.narration import EXPLANATIONS, find_narr
 from swarmdrill._internal.training.demo.pages import Page, PageKind, status_cells
 from swarmdrill._internal.training.demo.quiz import UNKNOWN_RESULT, Quiz
 from swarmdrill._internal.training.demo.recordings import is_command_shown
-from swarmdrill._internal.training.demo.story import load_story
+from swarmdrill._internal.training.demo.story import Story, load_story
 
 # The drill's routine checks of its own consistency, by the start of their message keys.
 _CONSISTENCY_CHECK_PREFIXES = (
@@ -52,6 +53,9 @@ _CONSISTENCY_CHECK_PREFIXES = (
     "a leader is elected after",
     "eventually every node",
 )
+# Evidence for those who debug a scenario, by the key of its title. A story leaves it out.
+_DIAGNOSTIC_OBSERVATIONS = ("when nodes joined the gossip cluster", "contents of the managers' own logs")
+_DIRECTORY_CHECK_PREFIX = "test -d "
 MAX_SHOWN_LINES = 8
 # Suffixes that the harness appends to a command to check its result.
 _HARNESS_SUFFIXES = (" && ! pgrep -x dockerd", " || systemctl is-failed --quiet docker")
@@ -95,6 +99,7 @@ class _PageBuilder:
         self._claims = claims
         self._timeline = ScenarioTimeline()  # tracks each machine's role and state from the events
         self._scenario_name = ""
+        self._story: Story | None = None
         self._step_number = 0
         self._quiz = Quiz("", (), language)  # replaced when the scenario starts
         self._commands_by_phase: dict[int, list[CommandFinished]] = {}  # for each open phase, by its step id
@@ -102,7 +107,8 @@ class _PageBuilder:
         self._pending_lines: list[str] = []  # output that is held back for the next page
         self._open_election_questions: dict[int, _ElectionQuestion] = {}  # by step id
         self._last_table_content: object = []  # each machine's role, state letter and backups in the latest table
-        self._already_shown: set[object] = set()  # keys of trial outcomes, Raft events and legend entries
+        self._last_listings: set[str] = set()
+        self._already_shown: set[object] = set()  # keys of trial outcomes, Raft events, evidence and legend entries
 
     def with_step_and_machines(self, page: Page) -> Page:
         machines, states = self._timeline.machines, self._timeline.state_descriptions
@@ -123,7 +129,7 @@ class _PageBuilder:
             case CommandFinished() if is_command_shown(event.command, in_phase=event.step in self._commands_by_phase):
                 self._collect_command(event)
             case Observation():
-                self._pending_lines += [f"{self._translate(event.title)}:", *self._excerpt_output(event.text)]
+                self._pending_lines += self._format_observation(event)
             case VerdictGiven():
                 yield from self._verdict_pages(event)
             # A trial's conditions are not shown: they are for statistics over many runs, and have no message keys.
@@ -134,21 +140,41 @@ class _PageBuilder:
                 self._pending_lines += [f"{self._translate(event.title)}:", *spans]
 
     def closing_pages(self, status: str) -> Iterator[Page]:
-        """Yield any pending output, the answers to open questions, and the final page with the claims' outcomes."""
+        """Yield any pending output, the answers to open questions, the claims' outcomes and the story's lesson."""
         yield from self._flush_pending_lines()
         yield from self._quiz.close()
-        summaries = summarise_claims(self._verdicts, self._claims, has_passed=status == "passed")
-        page = Page(PageKind.ENDING, self._translate(_ENDINGS[status]), tuple(map(self._translate, summaries)))
+        lesson = self._story.lesson if self._story and self._story.ends == status else None
+        verdicts = [each for each in self._verdicts if not self._is_beside_the_story(each)]
+        summaries = summarise_claims(verdicts, self._claims, has_passed=status == "passed")
+        heading = message("The drill caught the flaw.") if lesson and status == "failed" else _ENDINGS[status]
+        page = Page(PageKind.ENDING, self._translate(heading), tuple(map(self._translate, summaries)))
         yield self._with_swarm_changes(page)
+        if lesson:
+            yield Page(PageKind.LESSON, self._translate(message("The lesson")), (lesson.in_language(self._language),))
+
+    def _is_beside_the_story(self, verdict: VerdictGiven) -> bool:
+        return self._story is not None and _is_about_workarounds(verdict, self._claims)
 
     def _introduction_pages(self, event: ScenarioStarted) -> Iterator[Page]:
         self._scenario_name = event.name
-        story = load_story(event.name)  # the scenario's written introduction and questions, if it has any
+        story = self._story = load_story(event.name)  # its written introduction and questions, if it has any
         self._quiz = Quiz(event.name, story.questions if story else (), self._language)
         text = story.story.in_language(self._language) if story else self._translate(_DEFAULT_INTRODUCTION)
         yield Page(PageKind.TITLE, self._translate(event.title), (text,))
         terms = tuple(f"{self._translate(term)}: {self._translate(meaning)}" for term, meaning in GLOSSARY.items())
         yield Page(PageKind.TERMS, self._translate(message("Glossary")), terms)
+        for name, script in story.scripts.items() if story else ():
+            yield Page(PageKind.RESULT, name, lines=tuple(f"  {line}" for line in script.splitlines()))
+
+    def _format_observation(self, event: Observation) -> list[str]:
+        if self._story and current_wording(event.title.key) in _DIAGNOSTIC_OBSERVATIONS:
+            return []
+        self._mark_evidence_if_new(event.text)
+        return [f"{self._translate(event.title)}:", *self._excerpt_output(event.text)]
+
+    def _mark_evidence_if_new(self, text: str) -> bool:
+        """Return whether this step has not shown the text yet. Remember it, so that no check repeats it."""
+        return self._mark_shown_if_new(("evidence", self._step_number, str(text)))
 
     def _flush_pending_lines(self) -> Iterator[Page]:
         if lines := self._pop_pending_lines():
@@ -234,7 +260,18 @@ class _PageBuilder:
             first_line, *more_lines = command.splitlines() or [""]
             yield f"{', '.join(sorted(runs))} $ {first_line}"
             yield from (f"  > {line}" for line in more_lines)
-            yield from self._format_outputs(runs)
+            if self._repeats_a_directory_check(command, runs.values()):
+                yield f"  ({self._translate(message('the same files as before'))})"
+            else:
+                yield from self._format_outputs(runs)
+
+    def _repeats_a_directory_check(self, command: str, runs: Collection[CommandFinished]) -> bool:
+        """Return whether the check passed, and listed the same files as the one before it. Remember its listings."""
+        if not command.startswith(_DIRECTORY_CHECK_PREFIX):
+            return False
+        without_sizes_and_times = {re.sub(r"[\d ]+", " ", each.stdout) for each in runs}
+        previous, self._last_listings = self._last_listings, without_sizes_and_times
+        return previous == self._last_listings and not any(each.exit_status for each in runs)
 
     def _format_outputs(self, runs: Mapping[str, CommandFinished]) -> Iterator[str]:
         """Yield one command's output once if all machines agree, and otherwise the longest and those of failed runs."""
@@ -289,10 +326,17 @@ class _PageBuilder:
         """Yield the answer page if the verdict answers a quiz question, or else a result page if it is worth one."""
         self._verdicts.append(event)
         if answer := self._quiz.answer_from(event):
+            self._mark_evidence_if_new(event.observed)
             yield self._with_swarm_changes(replace(answer, lines=self._pop_pending_lines()))
+        elif self._is_beside_the_story(event) and event.outcome is Outcome.HELD:
+            note = message(
+                "That step met a Docker bug that is unrelated to this lesson, and worked around it ({issues:,}).",
+                issues=event.claims,
+            )
+            yield Page(PageKind.RESULT, prose=(self._translate(note),))
         elif is_worth_showing(event, self._claims):
             prose = [_describe_check(event)]
-            if event.observed != event.expected:
+            if event.observed != event.expected and self._mark_evidence_if_new(event.observed):
                 prose.append(message("observed: {observed}", observed=event.observed))
             if frequency := frequency_of(self._scenario_name, event.expected):
                 hits, runs = frequency
@@ -320,10 +364,15 @@ def _strip_suffixes(command: str) -> str:
     return command
 
 
+def _is_about_workarounds(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
+    """Return whether the verdict is only about known issues that the drill works around (`mended`)."""
+    return bool(verdict.claims) and all(id_ in claims and claims[id_].mended for id_ in verdict.claims)
+
+
 def is_worth_showing(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
     """Return whether to show a verdict that answers no question. Passing consistency checks are not shown."""
-    if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
-        return False  # it is only about known issues that the drill works around (`mended`)
+    if _is_about_workarounds(verdict, claims):
+        return False
     is_consistency_check = current_wording(verdict.expected.key).startswith(_CONSISTENCY_CHECK_PREFIXES)
     return not (is_consistency_check and verdict.outcome is Outcome.HELD)
 

@@ -23,6 +23,7 @@ class PageKind(StrEnum):
     QUESTION = "??"
     ANSWER = "=>"
     ENDING = "##"
+    LESSON = "!!"
 
 
 @dataclass(frozen=True)
@@ -40,6 +41,7 @@ class Page:
         machines: each machine's status at this point.
         state_descriptions: a description of each distinct swarm state, by the letter that stands for it.
         question_number: on a question and on its answer, the number that they share, from 1.
+        pauses: whether the text player waits for a key after this page.
     """
 
     kind: PageKind
@@ -54,6 +56,7 @@ class Page:
     machines: MachineStates = field(default_factory=dict)
     state_descriptions: Mapping[str, Message] = field(default_factory=dict)
     question_number: int = 0
+    pauses: bool = True
 
     def render_lines(self, width: int) -> Iterator[str]:
         text_width = max(width - len(INDENT), 20)

@@ -14,6 +14,7 @@ from swarmdrill._internal.reports.timeline.scenes import MachineStates
 from swarmdrill._internal.training.demo.pages import INDENT, Page, PageKind
 
 KEY_HELP = message("Enter: next   1, 2, ...: answer   b: back   s12: go to [s12]   q: quit")
+DEFAULT_TERMINAL_SIZE = (110, 30)
 
 
 @dataclass(frozen=True)
@@ -47,8 +48,10 @@ class PageCursor:
         return has_next
 
     def go_back(self) -> None:
+        """Go to the first page of the previous screen. A screen ends with a page that pauses."""
+        screen_starts = [index + 1 for index in range(self.position) if self.pages[index].pauses]
         if self.position > 0:
-            self.position -= 1
+            self.position = screen_starts[-2] if len(screen_starts) > 1 else 0
 
     def seek(self, step: int) -> bool:
         """Go to the first page of `step`, or to the last page if there is no such step. Return False without pages."""
@@ -82,10 +85,10 @@ def play(cursor: PageCursor, seconds_per_page: float | None, first_step: int = 0
         print(localized(KEY_HELP), flush=True)
     has_page = cursor.seek(first_step)
     while has_page:
-        width = shutil.get_terminal_size(fallback=(110, 30)).columns
+        width = shutil.get_terminal_size(DEFAULT_TERMINAL_SIZE).columns
         print(*cursor.render_page(cursor.position, width), sep="\n", flush=True)
         if seconds_per_page is None:
-            has_page = _handle_input(cursor)
+            has_page = _handle_input(cursor) if cursor.page.pauses else cursor.advance()
         else:
             time.sleep(seconds_per_page)
             has_page = cursor.advance()

@@ -1,4 +1,4 @@
-"""Load a demo's story: its introduction and questions. Each file in `stories/` is named after its scenario.
+"""Load a demo's story: its introduction, questions and lesson. Each file in `stories/` has its scenario's name.
 
 A question is asked before a step. It is answered by a later verdict: the result of one of the scenario's checks.
 """
@@ -62,7 +62,13 @@ class Story(BaseModel):
 
     story: BilingualText
     """The situation and the plan, without the result."""
+    scripts: dict[str, str] = {}
+    """The text of the script files that the run calls, by name. Other commands appear in their steps."""
     questions: list[Question] = Field(min_length=1)
+    ends: Literal["passed", "failed"] = "passed"
+    """How a run that bears out the lesson ends. The drill of a flawed procedure is meant to fail."""
+    lesson: BilingualText
+    """What the audience should remember."""
 
 
 @cache

@@ -58,3 +58,9 @@ questions:
     why:
       en: All managers store the same services, but a backup also holds the node's identity. Put the host name in its file name.
       ja: どのマネージャも同じサービスを保存しますが、バックアップにはノードの識別情報も入っています。ファイル名にホスト名を入れてください。
+lesson:
+  en: >-
+    A state directory that exists may still be incomplete, stale, corrupt or another manager's. Store checksums with
+    each backup, and compare the restored files on every manager before you start Docker.
+  ja: >-
+    状態ディレクトリが存在しても、不完全だったり、古かったり、壊れていたり、別のマネージャのものだったりします。バックアップと一緒にチェックサムを保存し、Dockerを起動する前に全マネージャでファイルを照合してください。

@@ -30,3 +30,9 @@ questions:
     why:
       en: Volumes are in /var/lib/docker/volumes, outside the state directory. They need a backup of their own.
       ja: ボリュームはステートディレクトリの外の/var/lib/docker/volumesにあります。別にバックアップが必要です。
+lesson:
+  en: >-
+    A cold backup, restored on every manager, brings back the swarm's services, networks, configs and secrets. It
+    holds no volumes, so back those up separately.
+  ja: >-
+    コールドバックアップを全マネージャにリストアすると、サービス、ネットワーク、コンフィグ、シークレットが戻ります。ボリュームは含まれないので、別にバックアップしてください。

@@ -30,3 +30,9 @@ questions:
     why:
       en: A running manager prepares its next log file as `0.tmp`, and removes it when it stops. `swarmdrill inspect` looks for it.
       ja: 動作中のマネージャは次のログファイルを`0.tmp`として用意し、停止時に削除します。`swarmdrill inspect`はこれを探します。
+lesson:
+  en: >-
+    A hot copy often restores, but nothing guarantees that the next one will. Stop Docker on the manager that you
+    copy. If you cannot, test every copy with `swarmdrill verify`.
+  ja: >-
+    ホットコピーは多くの場合リストアできますが、次もできる保証はありません。コピーするマネージャではDockerを停止してください。停止できない場合は、すべてのコピーを`swarmdrill verify`でテストしてください。

@@ -19,3 +19,10 @@ questions:
         A crash leaves all files as they were at one instant. `rsync` reads them one after another, so a table, its
         index and the log come from different times. Use `pg_dump` or `pg_basebackup`, or stop the server first.
       ja: "クラッシュでは、すべてのファイルが同じ瞬間の状態で残ります。`rsync`はファイルを順に読むため、テーブル、インデックス、ログがそれぞれ別の時点のものになります。`pg_dump`か`pg_basebackup`を使うか、先にサーバーを停止してください。"
+ends: failed
+lesson:
+  en: >-
+    A copy of a running database's files can start, answer queries and still be corrupt. Use the database's own backup
+    tool, or stop it for the copy, and check the integrity of what you restore.
+  ja: >-
+    稼働中のデータベースのファイルをコピーすると、起動してクエリに応答しても、壊れていることがあります。データベース自身のバックアップツールを使うか、停止してからコピーし、リストア後には整合性を確認してください。

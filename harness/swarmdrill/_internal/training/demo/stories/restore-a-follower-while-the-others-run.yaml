@@ -31,3 +31,9 @@ questions:
     why:
       en: A new leader has no record of how long the follower's log once was. It asks, and sends the missing entries.
       ja: 新しいリーダーは、フォロワーのログの以前の長さを知りません。問い合わせてから、足りないエントリを送ります。
+lesson:
+  en: >-
+    Do not restore one manager into a running swarm: it brings nothing back, and can crash Docker. Remove a faulty
+    manager from the swarm, and join it again with an empty state.
+  ja: >-
+    稼働中のSwarmでマネージャを1台だけリストアしてはいけません。何も戻らず、Dockerがクラッシュすることもあります。故障したマネージャはSwarmから削除し、空の状態で再参加させてください。

@@ -19,3 +19,9 @@ questions:
         The two managers without the change form a majority and elect a leader. The third cannot replace entries that it
         has committed, so its log stops growing. The node list shows only heartbeats, and looks healthy.
       ja: 変更を持たない2台が過半数となり、リーダーを選びます。3台目はコミット済みのエントリを置き換えられないため、ログが伸びなくなります。ノード一覧はハートビートしか反映しないので、正常に見えます。
+lesson:
+  en: >-
+    Restoring one manager can destroy confirmed changes if another manager is behind, and `docker node ls` will not
+    show it. Restore every manager, or none.
+  ja: >-
+    別のマネージャが遅れているときに1台をリストアすると、確定済みの変更が失われることがあり、`docker node ls`では分かりません。リストアするなら全マネージャに行ってください。

@@ -45,3 +45,9 @@ questions:
     why:
       en: No newer log is left anywhere, so whichever manager is elected has the backup's state.
       ja: より新しいログはどこにも残っていないので、どのマネージャが選ばれてもバックアップの状態になります。
+lesson:
+  en: >-
+    Restoring one manager is not enough, because the others' newer state wins. Stop Docker on every manager, restore
+    all of them, and only then start any.
+  ja: >-
+    他のマネージャの新しい状態が勝つため、1台のリストアでは足りません。全マネージャでDockerを停止し、全台をリストアしてから起動してください。

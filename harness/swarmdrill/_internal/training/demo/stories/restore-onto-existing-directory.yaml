@@ -31,3 +31,9 @@ questions:
     why:
       en: The backups lie beside the state directory and were only copied. With it gone, `cp -r` creates it from the backup.
       ja: バックアップはステートディレクトリの隣にあり、コピーされただけです。ディレクトリがなければ、`cp -r`がバックアップからそれを作ります。
+lesson:
+  en: >-
+    `cp -r` into an existing directory succeeds and restores nothing. Move the old state directory aside first, and
+    judge a restore by what comes back, not by its exit codes.
+  ja: >-
+    既存のディレクトリへの`cp -r`は成功しますが、何もリストアされません。先に古い状態ディレクトリを退避してください。リストアの成否は終了コードではなく、何が戻ったかで判断します。

@@ -19,3 +19,9 @@ questions:
         It depends on who stands for election first. A manager with the newest state brings the others up to date. A
         restored one wins with the votes of the other restored managers, and the rest silently keep a different log.
       ja: 誰が最初に立候補するかで決まります。最新の状態を持つマネージャなら、他を最新にします。リストアしたマネージャなら、同じくリストアしたマネージャの票で勝ち、残りは何も言わずに別のログを持ち続けます。
+lesson:
+  en: >-
+    If you restore most managers but not all, an election decides which state wins, and their logs can silently
+    differ. Restore every manager before you start any.
+  ja: >-
+    過半数のマネージャだけをリストアすると、どの状態が残るかは選挙で決まり、気付かないうちにログが食い違うこともあります。全マネージャをリストアしてから起動してください。

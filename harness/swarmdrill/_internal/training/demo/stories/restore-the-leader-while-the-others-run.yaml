@@ -29,3 +29,9 @@ questions:
     why:
       en: Leadership is not stored in a backup. The restored manager returns as a follower and is sent what it lacks.
       ja: リーダーという立場はバックアップに保存されません。リストアしたマネージャはフォロワーとして復帰し、足りない分を受け取ります。
+lesson:
+  en: >-
+    Restoring the leader undoes nothing: the others elect a new one, which sends the change back. To return to a
+    backup, stop and restore every manager.
+  ja: >-
+    リーダーをリストアしても何も取り消せません。他のマネージャが新しいリーダーを選び、変更を送り直すからです。バックアップ時点に戻すには、全マネージャを停止してリストアしてください。

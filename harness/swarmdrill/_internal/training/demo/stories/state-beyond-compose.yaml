@@ -30,3 +30,9 @@ questions:
     why:
       en: Secrets are in the log, and its key is in the same directory. Without autolock, anyone who has a backup can read them.
       ja: シークレットはログの中にあり、その鍵も同じディレクトリにあります。オートロックがなければ、バックアップを持つ人は誰でも読めます。
+lesson:
+  en: >-
+    A Compose file brings back only what it describes. Back up the swarm's state too, and protect that backup, because
+    it holds your secrets.
+  ja: >-
+    Composeファイルで戻るのは、そこに書かれたものだけです。Swarmの状態もバックアップしてください。シークレットが含まれるため、そのバックアップは保護が必要です。

@@ -4,6 +4,23 @@ story:
     monitoring watches its exit code. One night goes well. On the next, the backup disk is full.
   ja: >-
     夜間のスクリプトはDockerを停止し、`tar`でアーカイブを書き込み、Dockerを起動して「Backup complete」と表示します。監視はその終了コードを見ています。1日目は問題なく終わります。2日目の夜、バックアップ先のディスクが満杯になります。
+scripts:
+  backup.sh: |
+    #!/bin/bash
+    mkdir -p /srv/backup
+    trap 'systemctl start docker' EXIT
+    systemctl stop docker.socket docker
+    tar -czf "/srv/backup/$(date +%s%N).tgz" --exclude=backingFsBlockDev -C /var/lib/docker swarm volumes
+    echo "Backup complete"
+  restore.sh: |
+    #!/bin/bash
+    # Restore the newest archive, after unpacking it beside the live files.
+    set -euo pipefail
+    staging=$(mktemp -d -p /var/lib/docker)
+    tar -xzf "$(printf '%s\n' /srv/backup/*.tgz | tail -n 1)" -C "$staging" swarm volumes
+    systemctl stop docker.socket docker
+    mv --backup=numbered "$staging/swarm" "$staging/volumes" /var/lib/docker
+    systemctl start docker
 questions:
   - before: "^backup under the fault"
     ask:
@@ -31,3 +48,10 @@ questions:
     why:
       en: The restore takes the newest archive, which is cut off. Write to a temporary name, and rename the file when it is complete.
       ja: リストアは最新のアーカイブを使いますが、それは途中で切れています。一時的な名前で書き込み、完了してから名前を変えてください。
+ends: failed
+lesson:
+  en: >-
+    A backup script must fail when its copy fails. Start it with `set -euo pipefail`, and give an archive its final
+    name only when it is complete. `swarmdrill certify --fault=destination-full` tests yours.
+  ja: >-
+    コピーが失敗したら、バックアップスクリプトも失敗しなければなりません。先頭に`set -euo pipefail`を書き、アーカイブには完成してから最終的な名前を付けてください。自分のスクリプトは`swarmdrill certify --fault=destination-full`でテストできます。

@@ -1,0 +1,108 @@
+"""A replay shows its script, says each thing once, fills the screen with each key press, and ends with its lesson."""
+
+import gzip
+import io
+import json
+from dataclasses import replace
+
+import pytest
+
+from fakes import ROOT
+from nightly import recorded
+from swarmdrill._internal.base.events import Outcome, ScenarioFinished, VerdictGiven
+from swarmdrill._internal.cli import main
+from swarmdrill._internal.reports.results.claims import all_claims
+from swarmdrill._internal.training.demo import player, recordings
+from swarmdrill._internal.training.demo.page_builder import build_pages
+from swarmdrill._internal.training.demo.pages import Page, PageKind
+from swarmdrill._internal.training.demo.screenfuls import fill_screens
+
+README_REPLAY = "restore-only-one-manager-leader"
+FULL_DISK = "a-backup-reports-success-on-a-full-disk"
+OVERLAY_BUG = "libnetwork#1765"
+
+
+def pages_of(name, change=lambda event: event):
+    return list(build_pages(map(change, recordings.load_recording(name).events), all_claims(), "en"))
+
+
+def text_of(pages):
+    return "\n".join(line for page in pages for line in page.render_lines(width=1000))
+
+
+@pytest.mark.parametrize("name", recordings.list_recordings())
+def test_replay_pauses_at_each_question_keeps_its_output_and_ends_with_its_lesson(name):
+    pages = pages_of(name)
+    shown = list(fill_screens(pages, width=100, height=30))
+    assert all(page.pauses for page in shown if page.kind is PageKind.QUESTION)
+    assert [page.lines for page in shown] == [page.lines for page in pages]
+    assert [line for page in shown for line in page.legend] == [line for page in pages for line in page.legend]
+    assert shown[-1].kind is PageKind.LESSON
+    assert "unexpected" not in shown[-2].heading
+
+
+@pytest.mark.parametrize(
+    ("name", "status", "ending"), [(README_REPLAY, "failed", "unexpected"), (FULL_DISK, "broken", "The lab broke")]
+)
+def test_run_that_does_not_go_as_its_story_says_has_no_lesson(name, status, ending):
+    pages = pages_of(name, lambda each: replace(each, status=status) if isinstance(each, ScenarioFinished) else each)
+    assert ending in pages[-1].heading
+
+
+@pytest.mark.parametrize("script", ["backup.sh", "restore.sh"])
+def test_scripts_are_shown_as_the_drill_runs_them(script):
+    (page,) = (each for each in pages_of(FULL_DISK) if each.heading == script)
+    source = ROOT / "tools/nightly/faults/procedures/success-on-full-disk" / script
+    assert [line.removeprefix("  ") for line in page.lines] == source.read_text().splitlines()
+
+
+@pytest.mark.parametrize(("outcome", "mentions"), [(Outcome.HELD, 2), (Outcome.REFUTED, 0)])
+def test_unrelated_bug_is_explained_where_it_occurs_and_is_no_conclusion(outcome, mentions):
+    """The scenario looks for the bug twice: after the backup and after the restore."""
+
+    def with_outcome(event):
+        is_about_bug = isinstance(event, VerdictGiven) and OVERLAY_BUG in event.claims
+        return replace(event, outcome=outcome) if is_about_bug else event
+
+    *steps, ending, _lesson = pages_of(README_REPLAY, with_outcome)
+    assert text_of(steps).count(OVERLAY_BUG) == mentions
+    assert ending.prose[0].startswith("In this run, D6")
+
+
+def test_repeated_checks_are_folded_but_a_listing_that_differs_is_shown():
+    text = text_of(pages_of(README_REPLAY))
+    assert text.count("manager1's log:") == 2  # once after each restore
+    assert text.count("docker-state.json") == 1
+    lines = text_of(pages_of("restore-onto-an-existing-directory")).splitlines()
+    assert any("drwx" in line and line.endswith("swarm-bk") for line in lines)
+
+
+def test_readme_replay_ends_within_15_key_presses(monkeypatch, capsys):
+    monkeypatch.setenv("COLUMNS", "100")
+    monkeypatch.setenv("LINES", "30")
+    typed = io.StringIO("\n" * 100)
+    monkeypatch.setattr("sys.stdin", typed)
+    assert main.main(["demo", "--replay", README_REPLAY, "--pace"]) == 0
+    assert "!! The lesson" in capsys.readouterr().out
+    assert typed.tell() <= 15
+
+
+def test_back_shows_the_whole_previous_screen(monkeypatch, capsys):
+    pages = fill_screens([Page(PageKind.RESULT, lines=(letter,)) for letter in "abcdef"], width=80, height=3)
+    monkeypatch.setattr("sys.stdin", io.StringIO("\n\nb\nb\nb\n"))
+    player.play(player.PageCursor(pages), seconds_per_page=None)
+    assert "".join(capsys.readouterr().out.replace(player.KEY_HELP, "").split()) == "abcdef" + "cd" + "ab" + "ab"
+
+
+@pytest.mark.parametrize(("outcome", "expected"), [("held", []), ("refuted", [README_REPLAY])])
+def test_run_is_recorded_under_its_old_name_unless_it_met_an_unrelated_bug(tmp_path, monkeypatch, outcome, expected):
+    file = recordings.RECORDINGS_DIR / f"{README_REPLAY}{recordings.RECORDING_SUFFIX}"
+    _header, *records = map(json.loads, gzip.decompress(file.read_bytes()).splitlines())
+    records[0]["title"] = "A reworded title"
+    records = [each | {"outcome": outcome} if OVERLAY_BUG in each.get("claims", ()) else each for each in records]
+    (tmp_path / "events.jsonl").write_text("\n".join(map(json.dumps, records)))
+    written = []
+    monkeypatch.setattr(recordings, "write_recording", lambda path, *_: written.append(path.name.partition(".")[0]))
+    monkeypatch.setattr("sys.argv", ["recorded", str(tmp_path)])
+    assert recorded.main() == 0
+    assert written == expected
