@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from swarmdrill._internal.base import programs
-from swarmdrill._internal.base.errors import ExitStatus, LabBroken, SwarmdrillError
+from swarmdrill._internal.base.errors import ExitStatus, LabBroken, SwarmdrillError, UsageProblem
 from swarmdrill._internal.base.messages import message, message_from_error
 from swarmdrill._internal.cli.ci_job import cache
 from swarmdrill._internal.cli.ci_job.requirements import JobRequirements
 from swarmdrill._internal.cli.printing import print_to_stderr
+from swarmdrill._internal.cli.shared_options import extract_language_option
 from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.lab.servers import s3
 from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS, pinned_tag
@@ -40,6 +41,18 @@ def prepare(*argv: str) -> Iterable[str]:
     return sorted(requirements.images())
 
 
+def list_images(*argv: str) -> Iterable[str]:
+    """List the images that the launcher may supply, each followed by the name under which the drill looks for it."""
+    try:
+        _, command_line = extract_language_option(argv)
+    except UsageProblem:  # the command itself reports it
+        return ()
+    if {"-h", "--help"}.intersection(command_line):
+        return ()
+    images = sorted(JobRequirements(command_line).images())
+    return [f"{image} {pinned_tag(image) if '@' in image else image}" for image in images]
+
+
 def tag_pinned_image(image: str, local_name: str) -> Iterable[str]:
     """Give an image that the stack names by digest the tag under which the drill looks for it."""
     this_host().docker("tag", local_name, pinned_tag(image))
@@ -59,7 +72,7 @@ def save_cache(directory: str) -> Iterable[str]:
 
 STEPS: Mapping[str, Callable[..., Iterable[str]]] = {
     each.__name__.replace("_", "-"): each
-    for each in (list_variables, prepare, tag_pinned_image, restore_cache, save_cache)
+    for each in (list_variables, prepare, list_images, tag_pinned_image, restore_cache, save_cache)
 }
 
 
