@@ -31,5 +31,5 @@ LABEL swarmdrill.installed=true
 # With any value, container/enter can replace this copy of the source with a mounted clone.
 ARG EDITABLE=
 COPY . .
-RUN pip install --quiet --no-cache-dir --no-deps --no-build-isolation ${EDITABLE:+--editable} . \
+RUN PYTHONWARNINGS=ignore pip install --quiet --no-cache-dir --no-deps --no-build-isolation ${EDITABLE:+--editable} . \
     && chmod --recursive a+rX container

@@ -6,8 +6,12 @@ SHELL := /bin/bash
 # Many CI images set this. Every worker and command would then recompile all modules, which doubles its startup time.
 unexport PYTHONDONTWRITEBYTECODE
 
-# Used only to create .venv.
-PYTHON ?= python3
+# Used only to create .venv: the first Python that is new enough to have tomllib.
+PYTHON ?= $(or $(shell for each in python3 python3.13 python3.12 python3.11; do \
+  $$each -c 'import tomllib' 2>/dev/null && echo $$each && break; done),python3)
+SETUP = PYTHONPATH=harness $(PYTHON) -m swarmdrill._internal.host.setup
+# Whether targets run in a container (docs/container.md): yes, no, or auto for hosts that setup cannot serve.
+CONTAINER = $(or $(SWARMDRILL_CONTAINER),auto)
 # With one --quiet, tox ends with each environment's result and duration.
 TOX_OPTIONS := --quiet --current-env --workdir .swarmdrill/tox
 TOX := .venv/bin/tox run $(TOX_OPTIONS) --quiet
@@ -24,20 +28,46 @@ SETTINGS := PROVIDER PROCEDURE DOCKER_HOST ENGINE MANAGERS WORKERS CLIENT EVEN_M
   DAEMON_JSON TIMEOUT_SCALE SUBNET REGISTRY REPORTS_DIR STATE_DIR RECORD_STATES CLAIMS SHARD PROFILE N
 # Only command-line variables count: an environment variable of the same name may be meant for another program.
 GIVEN := $(foreach name,$(filter-out .% MAKE%,$(.VARIABLES)),$(if $(filter command,$(origin $(name))),$(name)))
-UNKNOWN := $(filter-out $(SETTINGS) SWARMDRILL_% ARGS BASE PYTHON,$(GIVEN))
+UNKNOWN := $(filter-out $(SETTINGS) SWARMDRILL_% ARGS BASE CONTAINER PYTHON,$(GIVEN))
 $(if $(UNKNOWN),$(error there is no setting $(UNKNOWN); there are $(SETTINGS), and ARGS for pytest))
 # Export non-empty settings without expanding them, because a path may contain # or $.
 $(foreach name,$(filter $(SETTINGS),$(GIVEN)),$(if $(strip $(value $(name))),$(eval export SWARMDRILL_$(name) = $$(value $(name)))))
 
+$(if $(filter yes no auto,$(CONTAINER)),,$(error CONTAINER must be yes, no or auto))
+# These targets need no setup, or need the host itself. So do virtual machines.
+HOST_TARGETS := help clean lock drill-vm fresh fresh-proof stock-host
+OTHER_PROVIDER := $(filter-out docker,$(SWARMDRILL_PROVIDER))
+ifneq ($(filter-out $(HOST_TARGETS),$(MAKECMDGOALS)),)
+  ifeq ($(CONTAINER),yes)
+    WHY_CONTAINER := CONTAINER=yes is set.
+  else ifeq ($(CONTAINER)$(OTHER_PROVIDER),auto)
+    WHY_CONTAINER := $(shell if ! command -v $(PYTHON) >/dev/null; then echo 'This host has no $(PYTHON).'; \
+      elif ! reason=$$($(SETUP) --can-serve 2>&1); then echo "$$reason"; fi)
+  endif
+endif
+
+ifneq ($(WHY_CONTAINER),)
+# Another make runs each target. It gets the command line's variables through MAKEFLAGS.
+.PHONY: $(MAKECMDGOALS)
+$(MAKECMDGOALS): export _WHY := $(WHY_CONTAINER)
+$(filter-out $(HOST_TARGETS),$(MAKECMDGOALS)):
+	@echo "$$_WHY"
+	@echo 'Running `make $@` in a privileged container, which has root access to the Docker host (docs/container.md).'
+	@echo 'To run `swarmdrill` there, type `container/swarmdrill`.'
+	@exec container/swarmdrill --exec make --no-print-directory $@ CONTAINER=no PYTHON=python3
+$(filter $(HOST_TARGETS),$(MAKECMDGOALS)):
+	@$(MAKE) --no-print-directory $@
+else # to the end of this file
+
 .PHONY: help
 help:  ## list the targets
-	@echo 'make TARGET [ENGINE=] [PROVIDER=] [KEEP=] [N=] ... [ARGS="-k quorum"], and what `swarmdrill drill --help` lists'
-	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/\1\t\2/p' $(MAKEFILE_LIST) | while IFS=$$'\t' read -r target text; do \
+	@echo 'make TARGET [ENGINE=] [PROVIDER=] [KEEP=] [N=] [CONTAINER=yes] ... [ARGS="-k quorum"], and what `swarmdrill drill --help` lists'
+	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/\1 \2/p' $(MAKEFILE_LIST) | while read -r target text; do \
 	  printf '  %-12s %s\n' "$$target" "$$text"; done
 
 .PHONY: setup
 setup:  ## install missing requirements; safe to repeat
-	@PYTHONPATH=harness $(PYTHON) -m swarmdrill._internal.host.setup
+	@$(SETUP)
 
 .PHONY: quickstart
 quickstart: setup  ## set up, run the full flow and the restore of one manager, and write the report
@@ -125,14 +155,19 @@ pages: setup  ## regenerate the pages that are based on docs/results
 # Only swarmdrill knows which files and containers are its own, so this recipe removes nothing itself.
 .PHONY: clean
 clean:  ## remove labs, node images and the work directory; .venv and reports/ stay
-	@if [ -x .venv/bin/swarmdrill ]; then \
-	  removed=0; for tool in stock_host fresh; do .venv/bin/python -m $$tool --remove || removed=$$?; done; \
+	@removed=0; \
+	if [ $(CONTAINER) = yes ] || { [ $(CONTAINER) = auto ] && [ -e container/.used ]; }; then \
+	  echo 'Removing the privileged container, its labs and its image.'; \
+	  container/swarmdrill clean || removed=$$?; fi; \
+	if [ $(CONTAINER) = yes ]; then exit $$removed; \
+	elif [ -x .venv/bin/swarmdrill ]; then \
+	  for tool in stock_host fresh; do .venv/bin/python -m $$tool --remove || removed=$$?; done; \
 	  .venv/bin/swarmdrill clean && exit $$removed; \
 	else \
 	  for state in .swarmdrill "$$SWARMDRILL_STATE_DIR" "$$(sed -n 's/^swarmdrill_state_dir *= *//p' tox.ini 2>/dev/null)"; do \
-	    if [ -n "$$state" ] && [ -e "$$state" ]; then \
+	    if [ -n "$$state" ] && [ -e "$$state" ] && [ "$$(ls -A "$$state")" != keys ]; then \
 	      echo "$$state stays: without .venv nothing here can tell what may go; run make setup, then make clean" >&2; \
-	      exit 1; fi; done; fi
+	      exit 1; fi; done; exit $$removed; fi
 
 .PHONY: translations
 translations: setup  ## compile the translations after editing a .po file
@@ -154,3 +189,5 @@ lock:  ## regenerate requirements.lock from pyproject.toml, for every Python thi
 	@.swarmdrill/uv/bin/uv pip compile --quiet --universal --python-version 3.11 --extra dev --upgrade \
 	  --generate-hashes --no-emit-index-url --no-annotate --custom-compile-command 'make lock' \
 	  --output-file requirements.lock pyproject.toml
+
+endif

@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -14,9 +14,11 @@ from swarmdrill._internal.host import kernel
 from swarmdrill._internal.host.host import Host
 
 PROBE_LABEL_ARGS = ("--label", "swarmdrill.lab=probe")  # probe containers belong to no lab
+_RUN_PROBE = ("run", "--rm", "--network=none", "--pull=never", *PROBE_LABEL_ARGS)
 BOOT_ID_FILE = Path("/proc/sys/kernel/random/boot_id")
 # The equivalent of --privileged without CAP_SYS_RESOURCE (a sandboxed host lacks it) or CAP_SYS_TIME, and with only the
 # loop devices (numbers from the kernel's admin-guide/devices.txt).
+_WITHHELD_CAPABILITIES = ("SYS_RESOURCE", "SYS_TIME")
 UNPRIVILEGED_RUN_ARGS = (
     *("--cap-add", "ALL", "--cap-drop", "SYS_RESOURCE", "--cap-drop", "SYS_TIME"),
     *("--device-cgroup-rule", "b 7:* rmw", "--device-cgroup-rule", "c 10:237 rmw"),
@@ -34,9 +36,13 @@ class ContainerPrivileges:
 
     privileged: bool
     own_disk: bool
+    absent_capabilities: tuple[str, ...] = ()  # an engine in a container refuses to drop those that it lacks itself
 
     def run_arguments(self) -> tuple[str, ...]:
-        return ("--privileged",) if self.privileged else UNPRIVILEGED_RUN_ARGS
+        if self.privileged:
+            return ("--privileged",)
+        options = zip(UNPRIVILEGED_RUN_ARGS[::2], UNPRIVILEGED_RUN_ARGS[1::2], strict=True)
+        return tuple(word for name, value in options if value not in self.absent_capabilities for word in (name, value))
 
 
 def probe_privileges(image: str, host: Host) -> ContainerPrivileges:
@@ -44,13 +50,10 @@ def probe_privileges(image: str, host: Host) -> ContainerPrivileges:
     engine_id = host.docker("info", "--format", "{{.ID}}")
     cache = _read_cache(host)
     if cache.get("engine") == engine_id:
-        return ContainerPrivileges(cache["privileged"], cache["own_disk"])
-    run_arguments = node_run_arguments(image, host)
-    create_disk = ("node-disk", DISK_MOUNT_POINT, str(PROBE_DISK_BYTES))
-    privileges = ContainerPrivileges(
-        privileged="--privileged" in run_arguments,
-        own_disk=_container_succeeds(host, *run_arguments, f"--volume={DISK_MOUNT_POINT}", image, *create_disk),
-    )
+        return _from_cache(cache)
+    granted = _probe_run_arguments(image, host)
+    create_disk = (f"--volume={DISK_MOUNT_POINT}", image, "node-disk", DISK_MOUNT_POINT, str(PROBE_DISK_BYTES))
+    privileges = replace(granted, own_disk=_container_succeeds(host, *granted.run_arguments(), *create_disk))
     _cache_file(host).parent.mkdir(parents=True, exist_ok=True)
     write_atomically(_cache_file(host), json.dumps({"boot": _boot_id(), "engine": engine_id, **asdict(privileges)}))
     return privileges
@@ -76,14 +79,29 @@ def load_modules(image: str, host: Host) -> None:
 
 def node_run_arguments(image: str, host: Host) -> tuple[str, ...]:
     """Return the `docker run` arguments that give any container a node's privileges, probing with `image`."""
-    privileged = _container_succeeds(host, "--privileged", image, "true")
-    return ContainerPrivileges(privileged, own_disk=False).run_arguments()
+    return _probe_run_arguments(image, host).run_arguments()
+
+
+def _probe_run_arguments(image: str, host: Host) -> ContainerPrivileges:
+    if _container_succeeds(host, "--privileged", image, "true"):
+        return ContainerPrivileges(privileged=True, own_disk=False)
+    absent = tuple(name for name in _WITHHELD_CAPABILITIES if _engine_lacks(name, image, host))
+    return ContainerPrivileges(privileged=False, own_disk=False, absent_capabilities=absent)
+
+
+def _engine_lacks(capability: str, image: str, host: Host) -> bool:
+    command = host.docker_command(*_RUN_PROBE, f"--cap-drop={capability}", image, "true")
+    return "invalid CapDrop" in host.run(command, timeout=CALL_TIMEOUT_SECONDS).stderr
 
 
 def cached_privileges(host: Host) -> ContainerPrivileges | None:
     """Return the cached probe result of this boot without contacting the engine, or None."""
     cache = _read_cache(host)
-    return ContainerPrivileges(cache["privileged"], cache["own_disk"]) if cache else None
+    return _from_cache(cache) if cache else None
+
+
+def _from_cache(cache: dict[str, Any]) -> ContainerPrivileges:
+    return ContainerPrivileges(cache["privileged"], cache["own_disk"], tuple(cache.get("absent_capabilities", ())))
 
 
 def _read_cache(host: Host) -> dict[str, Any]:
@@ -103,5 +121,5 @@ def _boot_id() -> str:
 
 
 def _container_succeeds(host: Host, *arguments: str) -> bool:
-    command = host.docker_command("run", "--rm", "--network=none", "--pull=never", *PROBE_LABEL_ARGS, *arguments)
+    command = host.docker_command(*_RUN_PROBE, *arguments)
     return host.run(command, timeout=CALL_TIMEOUT_SECONDS).ok

@@ -1,0 +1,18 @@
+version: 1
+name: an image from the host
+stack: compose.yaml
+lab: {managers: 1, workers: 0, network: isolated}
+backup:
+  - run: |
+      set -e
+      systemctl stop docker.socket docker
+      tar --create --sparse --file=/srv/swarm.tar --directory=/var/lib/docker swarm
+      systemctl start docker
+keep: [/srv/swarm.tar]
+restore:
+  - run: |
+      set -e
+      systemctl stop docker.socket docker
+      rm -r /var/lib/docker/swarm
+      tar --extract --file=/srv/swarm.tar --directory=/var/lib/docker
+      systemctl start docker
