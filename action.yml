@@ -31,7 +31,9 @@ inputs:
     description: Whether to cache node images and downloaded packages. Pull requests from forks can read the cache.
     default: "true"
   image:
-    description: The Debian 13 image in which the drill runs, such as a copy in your registry. Defaults to a pinned debian:trixie.
+    description: >-
+      The Debian 13 image on which swarmdrill's Dockerfile is built, such as a copy in your registry. Defaults to a pinned
+      debian:trixie. An image that you have built from that Dockerfile is used as it is.
     default: ""
 
 outputs:

@@ -39,9 +39,12 @@ exec)
     for name in $(compgen -e); do [[ $kept == *" $name "* ]] || unset "$name"; done
     source "$HOME/container"
     exec "${@:2}" ;;
+build) touch "$PLACE/pyvenv.cfg"; exit "${BUILD_STATUS:-0}" ;;
 context) echo unix:///nowhere ;;
 login) cat >> "$config/config.json" ;;
-image) grep -qxF "$image" "$HOME/images" && echo sha256:1234 ;;
+image)
+    [[ $* != *Labels*prebuilt* ]] || echo 'map[swarmdrill.installed:true]'
+    grep -qxF "$image" "$HOME/images" && echo sha256:1234 ;;
 pull)
     [[ $image != private/* ]] || grep -qs password "$config/config.json" || { echo "pull access denied" >&2; exit 1; }
     echo "$image" >> "$HOME/images" ;;
@@ -50,7 +53,7 @@ load) if [[ $image == --input=* ]]; then cat "${image#*=}" >> "$HOME/images"; el
 stack) exec "$REAL_DOCKER" "$@" ;;
 esac
 """
-_PIP = 'for package; do :; done; echo "$package" > "$HOME/package"; [ ! -f "$package" ] || cp "$package" "$HOME/tar"'
+_PIP = 'for package; do :; done; echo "$package" > "$HOME/package"'
 # Each step of swarmdrill._internal.cli.ci_job prints the file that has its name.
 _JOB_STEPS = '[ "$2" = -c ] || { shift 3; echo "$*" >> "$HOME/steps"; cat "$HOME/$1" 2> /dev/null || true; }'
 # A swarmdrill that records its arguments, variables and key, and exits with the number in FINDS.
@@ -81,8 +84,7 @@ class CiRunner:
             (home / name).mkdir()
         write_drill(self.repository)
         shutil.copytree(ROOT / "examples" / "ci", home / "action" / "examples" / "ci")
-        for name in ("requirements.lock", "action.yml"):
-            shutil.copy(ROOT / name, home / "action")
+        shutil.copy(ROOT / "action.yml", home / "action")
         programs = {"pip": _PIP, "python": _JOB_STEPS, "swarmdrill": _SWARMDRILL}
         for name, body in (programs | dict.fromkeys(("apt-get", "python3", "find"), "")).items():
             script(home / "bin" / name, body)

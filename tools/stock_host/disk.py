@@ -17,7 +17,8 @@ from swarmdrill._internal.lab.machines.containers import image
 
 # Debian 13's.
 ENGINE, PYTHON = "26.1.5", "3.13"
-# Where prepare-debian creates it, so that the action finds the dependencies installed.
+# The guest cannot build the Dockerfile, so the action gets this image, which has that file's label and environment.
+ACTION_IMAGE = "swarmdrill/stock-host:action"
 VENV = "/opt/swarmdrill"
 SOURCE = "/srv/swarmdrill"
 # Logs appear as they are written, and pytest does not recompile its plugins under emulation.
@@ -58,14 +59,16 @@ def build(directory: Path) -> None:
     with sandbox.build_lock() as scratch, trace.phase("build the guest's disk"):
         root, container, node_root = scratch / "root", scratch / "container", scratch / "node"
         _export(node, node_root)
-        for each in (root, container):
-            sandbox.run(["cp", "--archive", "--link", str(base), str(each)])
-            add_image(each, node, node_root, this_host().docker("inspect", "--format={{json .Config}}", node))
-        sandbox.run(["rm", "-r", *(str(container / each) for each in _HOST_ONLY)])
-        add_image(root, _action_image(), container, json.dumps({"Env": ENVIRONMENT}))
+        sandbox.run(["cp", "--archive", "--link", str(base), str(root)])
         copy = 'mkdir "$2" && cd "$1" && git ls-files -z | xargs -0 cp --parents --target-directory="$2"'
         sandbox.run(["sh", "-c", copy, "sh", str(REPOSITORY), f"{root}{SOURCE}"])
         _chroot(root, f"cp -r {SOURCE} /tmp/source; {VENV}/bin/pip install --quiet /tmp/source; rm -r /tmp/source")
+        sandbox.run(["cp", "--archive", "--link", str(root), str(container)])
+        for each in (root, container):
+            add_image(each, node, node_root, this_host().docker("inspect", "--format={{json .Config}}", node))
+        sandbox.run(["rm", "-r", *(str(container / each) for each in _HOST_ONLY)])
+        configuration = {"Env": ENVIRONMENT, "Labels": {"swarmdrill.installed": "true"}}
+        add_image(root, ACTION_IMAGE, container, json.dumps(configuration))
         (directory / "disk").unlink(missing_ok=True)
         options = ("-q", "-t", "ext4", "-O", "^has_journal", "-d", str(root))
         sandbox.run(["mke2fs", *options, str(directory / "disk"), "24G"])
@@ -112,10 +115,3 @@ def _export(name: str, target: Path) -> None:
         host.docker("rm", container)
     target.mkdir()
     sandbox.run(["tar", "--numeric-owner", "-C", str(target), "-xf", str(archive)])
-
-
-def _action_image() -> str:
-    """Return the reference under which Docker looks up the image of in-debian."""
-    script = (REPOSITORY / "examples/ci/in-debian").read_text(encoding="utf-8")
-    (digest,) = re.findall(r"sha256:\w+", script)
-    return f"debian@{digest}"

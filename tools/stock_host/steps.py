@@ -10,7 +10,7 @@ from pathlib import Path
 import yaml
 
 from nightly.composite_action import expand
-from stock_host.disk import SOURCE
+from stock_host.disk import ACTION_IMAGE, SOURCE
 from stock_host.guest import Guest
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken
 from swarmdrill._internal.base.messages import message
@@ -100,7 +100,8 @@ def action(session: Session) -> None:
     """the GitHub action's scripts certify that stack on one node"""
     described = yaml.safe_load(session.prepare(f"cat {SOURCE}/action.yml"))
     (step,) = (each for each in described["runs"]["steps"] if each.get("id") == "drill")
-    inputs = {name: each["default"] for name, each in described["inputs"].items()} | {"options": "--workers=0"}
+    inputs = {name: each["default"] for name, each in described["inputs"].items()}
+    inputs |= {"options": "--workers=0", "image": ACTION_IMAGE}
     # Emulation would take minutes to copy the node image into the cache.
     context = {"inputs": inputs | {"cache": "false"}, "steps": {"trust": {"outputs": {"origin": "branch"}}}}
     variables = expand(step["env"], context)

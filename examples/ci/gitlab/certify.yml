@@ -12,13 +12,17 @@
 #   CERTIFY_OPTIONS     more arguments for that command
 #   IMAGE_ARCHIVES      `docker save` archives from earlier jobs' artifacts, such as images/*.tar
 #   DOCKER_AUTH_CONFIG  registry logins; the project's own registry needs none
-# The runner needs the Docker executor with `privileged = true`: docs/ci.md.
+# The runner needs the Docker executor with `privileged = true`: docs/ci.md. To use another runner or stage, or an image
+# that you have built from swarmdrill's Dockerfile, which needs no PACKAGE, override those keys:
+#
+#   swarmdrill certify: {tags: [my-runner], stage: verify, image: registry.example.com/swarmdrill:1}
 
 swarmdrill certify:
-  # Pinned by digest, because it runs as root. Keep it in sync with in-debian.
+  # Pinned by digest, because it runs as root. Keep it in sync with the Dockerfile.
   image: debian:trixie-20260421@sha256:35b8ff74ead4880f22090b617372daff0ccae742eb5674455d542bef71ef1999
   inherit:
     default: false
+  stage: test
   tags: [swarmdrill-privileged]
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
@@ -48,12 +52,28 @@ swarmdrill certify:
         done
       fi
     # A job that cannot be prepared exits 3, because that says nothing about the backup.
-    - apt-get update --quiet || exit 3
-    - DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends ca-certificates git python3 python3-venv || exit 3
-    - git config --global --add safe.directory "$PWD"
     - place=${PLACE:-/opt/swarmdrill}
-    - python3 -m venv "$place" || exit 3
-    - '"$place/bin/pip" install --quiet --disable-pip-version-check "${PACKAGE:?says which swarmdrill to install}" || exit 3'
+    - |
+      if [[ ! -e $place/pyvenv.cfg ]]; then
+        [[ -n ${PACKAGE:-} ]] || { echo "Set PACKAGE, which says which swarmdrill to install."; exit 2; }
+        apt-get update --quiet || exit 3
+        DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends ca-certificates git python3 python3-venv || exit 3
+        python3 -m venv "$place" || exit 3
+        # A job cannot build its own image, so it runs the Dockerfile's scripts. A wheel or an older commit has none,
+        # and leaves the work to pip and setup.
+        _git_url='git\+([^#]+)@([^@#/:]+)$'
+        if [[ $PACKAGE =~ $_git_url ]]; then
+          git clone --quiet --no-checkout "${BASH_REMATCH[1]}" "$place/source" || exit 3
+          git -C "$place/source" checkout --quiet "${BASH_REMATCH[2]}" || exit 3
+          for _script in container/install-{packages,allure,python}; do
+            [[ ! -e $place/source/$_script ]] || env --chdir="$place/source" --unset=PIP_CONSTRAINT "$_script" || exit 3
+          done
+        fi
+      elif [[ -n ${PACKAGE:-} ]]; then
+        "$place/bin/pip" uninstall --quiet --yes swarmdrill || exit 3
+      fi
+    - git config --global --add safe.directory "$PWD"
+    - '[[ -z ${PACKAGE:-} ]] || "$place/bin/pip" install --quiet --disable-pip-version-check "$PACKAGE" || exit 3'
     - export PATH="$place/bin:$PATH"
     # A pipeline's variables for docker:dind reach this job too, which has its own engine and no such service.
     - if [[ ${DOCKER_HOST:-} == tcp://docker:* ]]; then unset DOCKER_HOST DOCKER_TLS_VERIFY DOCKER_CERT_PATH; fi

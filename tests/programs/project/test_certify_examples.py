@@ -5,14 +5,13 @@ Certificates of earlier runs are kept in the CI's cache. `runner.home` has these
 
     ops.key   the operator's signing key
     package   the path of the swarmdrill package that the job told the fake pip to install
-    tar       a copy of that package
     docker    the calls of the fake docker
 
 Only GitHub has job outputs (`run.outputs`) and a job summary (`run.summary`).
 """
 
+import re
 import shutil
-import tarfile
 from collections.abc import Callable
 from pathlib import Path
 
@@ -161,12 +160,12 @@ def test_action_installs_itself_and_reports_a_missing_certificate(runner: CiRunn
     assert run.outputs["verdict"] == "unknown"
     assert "## ? no verdict\n\n- " in run.summary
     assert "none.yaml" in run.summary
-    # Without a `package` input, the action packs its own directory and mounts it read-only into the container.
-    with tarfile.open(runner.home / "tar") as package:
-        assert "./examples/ci/in-debian" in package.getnames()
-    package_directory = Path(read_text(runner.home / "package").strip()).parent
-    docker_calls = read_text(runner.home / "docker")
-    assert f"--env DRILLED_REPOSITORY --volume {package_directory}:{package_directory}:ro " in docker_calls
+    # Without a `package` input, the action builds its own directory, and installs nothing else.
+    docker_calls = runner.read("docker")
+    (image,) = re.findall(rf"^build --force-rm --tag (\S+) {runner.home}/action$", docker_calls, re.MULTILINE)
+    assert re.search(rf"--env DRILLED_REPOSITORY --volume (\S+):\1:ro .* {image} sleep infinity", docker_calls)
+    assert docker_calls.endswith(f"rmi {image}\n")
+    assert runner.read("package") == ""
 
 
 def test_template_delegates_cgroups_and_requires_a_package(runner: CiRunner) -> None:
@@ -182,6 +181,7 @@ def test_template_delegates_cgroups_and_requires_a_package(runner: CiRunner) -> 
 
 def test_template_uses_the_same_image_as_the_action() -> None:
     assert GITLAB_JOB["image"] in read_text(ROOT / "examples/ci/in-debian")
+    assert f"ARG BASE_IMAGE={GITLAB_JOB['image']}\n" in read_text(ROOT / "Dockerfile")
 
 
 def test_action_caches_certificates_and_uploads_reports_after_a_failure(tmp_path: Path) -> None:

@@ -18,6 +18,7 @@ from fresh.machine import BOOT
 SCRIPTS = {
     "prepare-debian": ("bash", (ROOT / "examples/ci/prepare-debian").read_text(encoding="utf-8")),
     "gitlab": ("bash", (ROOT / "examples/ci/gitlab/certify.yml").read_text(encoding="utf-8")),
+    "container": ("bash", (ROOT / "container/engine").read_text(encoding="utf-8")),
     "fresh": ("sh", BOOT),
 }
 

@@ -12,6 +12,7 @@ import pytest
 
 from builds import commit, run_checked
 from fakes import ROOT
+from fakes.programs import script
 from swarmdrill._internal.base.settings import OPTIONS
 
 # The call that most targets make first.
@@ -30,11 +31,17 @@ case ,$FAIL, in *,$env,*) exit 7;; esac
 # The fake Python's commands are "setup" (SETUP_CALL) and "remove" (`-m fresh --remove`, a part of `make clean`).
 PYTHON = """#!/bin/sh
 [ "$1" != .ci/count ] || exec python3 "$@"
+if [ "$3" = --can-serve ]; then printf %s "$CANNOT_SERVE" >&2; exec test -z "$CANNOT_SERVE"; fi
 echo "python $*" >> "$CALLS"
 case ",$FAIL, $*" in *,setup,*setup | *,remove,*--remove) exit 2;; esac
 """
 # The fake swarmdrill's command is its first argument.
 SWARMDRILL = '#!/bin/sh\necho "swarmdrill $*" >> "$CALLS"\ncase ,$FAIL, in *,$1,*) exit 9;; esac\n'
+# The fake launcher runs the inner make on this host, with the fake Python.
+LAUNCHER = """echo "launcher $1" >> "$CALLS"
+case ,$FAIL, in *,launcher,*) exit 3;; esac
+if [ "$1" = --exec ]; then shift; exec "$@" PYTHON=.venv/bin/python; fi
+"""
 
 
 @pytest.fixture
@@ -47,6 +54,8 @@ def checkout(tmp_path: Path) -> Path:
         program = tmp_path / ".venv" / "bin" / name
         program.write_text(text)
         program.chmod(0o755)
+    (tmp_path / "container").mkdir()
+    script(tmp_path / "container" / "swarmdrill", LAUNCHER)
     (tmp_path / ".swarmdrill").mkdir()
     return tmp_path
 
@@ -94,6 +103,40 @@ def test_quickstart_sets_up_and_runs_the_quick_drill(checkout: Path) -> None:
     assert result.status == 0
     assert result.calls == calls
     assert run(checkout, "make", "quickstart", FAIL="drill").status != 0
+
+
+@pytest.mark.parametrize(
+    ("variables", "reason"),
+    [
+        ({"CANNOT_SERVE": "This host's `apt` has no #vagrant."}, "This host's `apt` has no #vagrant."),
+        ({"PYTHON": "python9"}, "This host has no python9."),
+        ({"SWARMDRILL_CONTAINER": "yes"}, "CONTAINER=yes is set."),
+    ],
+)
+def test_quickstart_falls_back_to_the_container_and_says_why(checkout: Path, variables: dict, reason: str) -> None:
+    status, calls, output = run(checkout, "make", "quickstart", "ARGS=-k 'a b'", **variables)
+    assert (status, calls) == (0, ["launcher --exec", SETUP_CALL, "swarmdrill drill --quick -k a b"])
+    assert output.startswith(f"{reason}\nRunning `make quickstart` in a privileged container")
+
+
+def test_settings_and_failures_pass_through_the_container(checkout: Path) -> None:
+    status, calls, _ = run(checkout, "make", "drill", "CONTAINER=yes", "N=3", FAIL="scenarios")
+    assert status != 0
+    assert calls == ["launcher --exec", SETUP_CALL, "tox scenarios  SWARMDRILL_N=3"]
+
+
+@pytest.mark.parametrize("words", [("setup", "CONTAINER=no"), ("setup", "PROVIDER=libvirt"), ("drill-vm",)])
+def test_container_is_not_used_when_refused_or_for_virtual_machines(checkout: Path, words: tuple[str, ...]) -> None:
+    assert run(checkout, "make", *words, CANNOT_SERVE="No Vagrant.").calls[0] == SETUP_CALL
+
+
+def test_clean_removes_a_container_that_was_used_and_accepts_the_kept_keys(checkout: Path) -> None:
+    shutil.rmtree(checkout / ".venv")
+    (checkout / ".swarmdrill" / "keys").mkdir()
+    assert run(checkout, "make", "clean")[:2] == (0, [])
+    (checkout / "container" / ".used").touch()
+    assert run(checkout, "make", "clean")[:2] == (0, ["launcher clean"])
+    assert run(checkout, "make", "clean", FAIL="launcher").status != 0
 
 
 def test_check_runs_lint_types_and_unit_tests(checkout: Path) -> None:

@@ -161,7 +161,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", nargs="*", metavar="CASE", help=f"{', '.join(CASES)} (default: all)")
     parser.add_argument("--directory", type=Path, help="keep the logs, the reports and the cache here")
-    parser.add_argument("--image", help="the image of the action's container (default: build a bare Debian 13)")
+    parser.add_argument("--image", help="the action's base image (default: build a bare Debian 13)")
     arguments = parser.parse_args()
     if unknown := set(arguments.cases) - CASES.keys():
         parser.error(f"unknown case: {min(unknown)}")

@@ -24,17 +24,6 @@ htpasswd -Bbc /htpasswd {REGISTRY_USER} {REGISTRY_PASSWORD}
 REGISTRY_AUTH_HTPASSWD_PATH=/htpasswd setsid docker-registry serve /etc/docker/registry/config.yml &> /log &
 timeout 60 bash -c 'until : < /dev/tcp/127.0.0.1/5000; do sleep 0.2; done' 2> /dev/null
 """
-# A nested engine refuses to drop capabilities that it does not have, so its client leaves out the lab's `--cap-drop`.
-_INSTALL_INNER_WRAPPER = """cat > /usr/local/bin/docker <<'END' && chmod 755 /usr/local/bin/docker
-#!/bin/bash
-kept=()
-while (($#)); do
-    if [[ $1 == --cap-drop && $2 == SYS_@(RESOURCE|TIME) ]]; then shift; else kept+=("$1"); fi
-    shift
-done
-exec /usr/bin/docker "${kept[@]}"
-END
-"""
 
 
 def run(*command: str | Path, **options: object) -> str:
@@ -68,7 +57,7 @@ def write_docker_wrapper(directory: Path, image: str) -> None:
     # The last two arguments are `sleep infinity`. BOOT first makes /sys and the cgroups writable, as --privileged does.
     adapt = f"""
 if [[ " $* " == " run "*" --privileged "* ]]; then
-    set -- "${{@:1:$#-2}}" sh -c {shlex.quote(_INSTALL_INNER_WRAPPER + BOOT)}
+    set -- "${{@:1:$#-2}}" sh -c {shlex.quote(BOOT)}
     for word; do
         shift
         if [[ $word == --privileged ]]; then set -- "$@" {shlex.join(rights)}; else set -- "$@" "$word"; fi

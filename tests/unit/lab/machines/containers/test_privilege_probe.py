@@ -29,7 +29,7 @@ def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
     return only_shims(tmp_path / "bin", monkeypatch)
 
 
-def install_fake_client(shim: Shim, *, privileged: bool, own_disk: bool, name: str = "one") -> Path:
+def install_fake_client(shim: Shim, *, privileged: bool, own_disk: bool, name: str = "one", lacks: str = "") -> Path:
     """Install a fake client whose containers have these privileges. Return the file that logs each `run`."""
     calls = locations.state_directory().with_name("calls")
     calls.touch()
@@ -41,6 +41,8 @@ def install_fake_client(shim: Shim, *, privileged: bool, own_disk: bool, name: s
         "docker",
         f"""case "$*" in
         *" info "*) echo {name} ;;
+        *" --cap-drop={lacks} "*) echo "Error response from daemon: invalid CapDrop" >&2; exit 125 ;;
+        *" --cap-drop="*) ;;
         *" true") echo "$*" >> {calls}; exit {privileged_status} ;;
         *) echo "$*" >> {calls}; exit {own_disk_status} ;;
         esac""",
@@ -87,6 +89,13 @@ def test_no_container_may_set_the_hosts_clock() -> None:
     """With --privileged the engine drops nothing, so node-init drops the capability instead."""
     arguments = ContainerPrivileges(privileged=False, own_disk=True).run_arguments()
     assert ("--cap-drop", "SYS_TIME") in pairwise(arguments)
+
+
+def test_nested_engine_is_not_asked_to_drop_a_capability_that_it_lacks(shim: Shim) -> None:
+    install_fake_client(shim, privileged=False, own_disk=True, lacks="SYS_RESOURCE")
+    privileges = privilege_probe.probe_privileges("image", host())
+    assert [value for option, value in pairwise(privileges.run_arguments()) if option == "--cap-drop"] == ["SYS_TIME"]
+    assert privilege_probe.cached_privileges(host()) == privileges
 
 
 def describe_missing_own_disk(shim: Shim, *, own_disk: bool) -> str:

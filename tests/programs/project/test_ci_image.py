@@ -1,0 +1,65 @@
+"""The GitHub action and the GitLab template take their software from the Dockerfile."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from fakes import ROOT
+from fakes.ci_runner import CiRunner
+from fakes.programs import script
+from swarmdrill._internal.cli.ci_job import __main__ as ci_job
+
+INSTALL_SCRIPTS = re.findall(r"^RUN (container/\S+)$", (ROOT / "Dockerfile").read_text(), re.MULTILINE)
+
+
+@pytest.fixture
+def runner(tmp_path: Path) -> CiRunner:
+    return CiRunner(tmp_path)
+
+
+def test_action_builds_on_the_given_debian_image(runner: CiRunner) -> None:
+    assert runner.github(image="mirror/debian:13").status == 0
+    assert " --build-arg=BASE_IMAGE=mirror/debian:13 " in runner.read("docker")
+
+
+@pytest.mark.parametrize("job", ["github", "gitlab"])
+def test_prebuilt_image_is_used_as_it_is(runner: CiRunner, job: str) -> None:
+    runner.write("place/pyvenv.cfg", "")
+    for installer in ("apt-get", "pip"):
+        script(runner.home / "bin" / installer, "exit 1")
+    run = runner.github(image="prebuilt:1") if job == "github" else runner.gitlab(package="")
+    assert run.status == 0, run.log
+    assert not re.search("^(build|rmi) ", runner.read("docker"), re.MULTILINE)
+
+
+def test_failed_build_is_no_verdict(runner: CiRunner) -> None:
+    run = runner.github(env={"BUILD_STATUS": "1"})
+    assert (run.status, run.outputs["verdict"]) == (3, "unknown")
+
+
+@pytest.mark.parametrize("scripts", [INSTALL_SCRIPTS, []], ids=["this commit", "an older commit"])
+def test_template_runs_the_dockerfiles_scripts_in_order(runner: CiRunner, scripts: list[str]) -> None:
+    source = runner.home / "source"
+    (source / "container").mkdir(parents=True)
+    for name in scripts:
+        script(source / name, 'echo "$0" >> "$HOME/installed"')
+    commit = "git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm a --allow-empty && git tag v1"
+    subprocess.run(["sh", "-c", commit], cwd=source, check=True)
+    run = runner.gitlab(package=f"swarmdrill @ git+{source.as_uri()}@v1")
+    assert run.status == 0, run.log
+    assert runner.read("installed").split() == scripts
+
+
+@pytest.mark.parametrize("kind", ["github-hosted", "self-hosted"])
+def test_mysql_profile_is_unloaded_only_on_hosted_runners(runner: CiRunner, kind: str) -> None:
+    runner.write("usr.sbin.mysqld", "")
+    script(runner.home / "bin" / "sudo", 'echo "$*" | tee "$HOME/sudo"')
+    assert runner.github(env={"RUNNER_ENVIRONMENT": kind, "PROFILES": str(runner.home)}).status == 0
+    is_unloaded = f"apparmor_parser --remove {runner.home}/usr.sbin.mysqld" in runner.read("sudo")
+    assert is_unloaded is (kind == "github-hosted")
+
+
+def test_image_has_the_conda_client_that_other_jobs_install() -> None:
+    assert f"\n{ci_job._CONDA_CLIENT} " in (ROOT / "container/requirements-s3.lock").read_text()

@@ -1,0 +1,130 @@
+"""What container/swarmdrill asks of a fake Docker. `python -m nightly.docker_only` runs it on a real one."""
+
+import csv
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from fakes import ROOT
+from fakes.programs import script
+
+# It fails for calls that match $FAIL, and writes the arguments of the user's command to `command`, one on each line.
+DOCKER = """
+echo "$*" >> "$HOME/calls"
+case $* in
+${FAIL:-nothing}) exit 1 ;;
+context*) echo "${ENDPOINT:-unix:///fake}" ;;
+info*) echo "$SECURITY" ;;
+build*) for word; do case $word in swarmdrill.inputs=*) echo "${word#*=}" > "$HOME/inputs" ;; esac; done ;;
+*swarmdrill.inputs*) cat "$HOME/inputs" ;;
+*list-images*) printf '%s\\n' 'mine:1 mine:1' 'other:1 other:1' ;;
+image*mine:1) echo sha256:abc ;;
+'image inspect'*) exit 1 ;;
+ps*) echo engine ;;
+'run --interactive'*) printf '%s\\n' "$@" > "$HOME/command"; exit "${STATUS:-0}" ;;
+esac
+"""
+GENERATOR = "harness/swarmdrill/_internal/reports/allure/generator"
+
+
+@pytest.fixture
+def home(tmp_path: Path) -> Path:
+    """A home with a clone, a link to its launcher, and a project."""
+    for name in ("container", GENERATOR):
+        shutil.copytree(ROOT / name, tmp_path / "a clone" / name)
+    for name in ("Dockerfile", "pyproject.toml", "setup.py", "requirements-pip.lock", "requirements.lock"):
+        shutil.copy(ROOT / name, tmp_path / "a clone")
+    for name in ("bin", "my app"):
+        (tmp_path / name).mkdir()
+    script(tmp_path / "bin" / "docker", DOCKER)
+    (tmp_path / "bin" / "swarmdrill").symlink_to("../a clone/container/swarmdrill")
+    return tmp_path
+
+
+def launch(home: Path, *arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    env = {"HOME": str(home), "PATH": f"{home / 'bin'}:{os.defpath}", **variables}
+    return subprocess.run(["swarmdrill", *arguments], cwd=home / "my app", env=env, capture_output=True, text=True)
+
+
+def command(home: Path) -> list[str]:
+    return (home / "command").read_text().splitlines()
+
+
+def extra_mounts(home: Path) -> set[Path]:
+    rows = csv.reader(word for word in command(home) if word.startswith("--mount="))
+    return {Path(source.removeprefix("source=")) for _, source, _ in rows} - {home / "a clone", home / "my app"}
+
+
+@pytest.mark.parametrize("status", [0, 1, 2, 3])
+def test_arguments_and_exit_code_are_passed_unchanged(home: Path, status: int) -> None:
+    result = launch(home, "certify", "a b", "", "*", STATUS=str(status))
+    assert (result.returncode, result.stdout) == (status, "")
+    assert command(home)[-5:] == ["swarmdrill", "certify", "a b", "", "*"]
+    assert "--tty" not in command(home)
+    assert extra_mounts(home) == set()
+
+
+@pytest.mark.parametrize("failing_call", ["build*", "*list-images*", "exec* tag *"])
+def test_failure_of_the_launcher_is_no_verdict(home: Path, failing_call: str) -> None:
+    assert launch(home, "certify", FAIL=failing_call).returncode == 3
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [
+        {"ENDPOINT": "ssh://production.invalid"},
+        {"DOCKER_HOST": "tcp://production.invalid:2376"},
+        {"SWARMDRILL_DOCKER_HOST": "ssh://production.invalid"},
+        {"SECURITY": "[name=rootless]"},
+        {"FAIL": "version"},
+    ],
+)
+def test_nothing_starts_on_an_unsuitable_engine(home: Path, variables: dict[str, str]) -> None:
+    assert launch(home, "doctor", **variables).returncode == 2
+    assert {line.split()[0] for line in (home / "calls").read_text().splitlines()} <= {"context", "version", "info"}
+
+
+@pytest.mark.parametrize("form", ["../{}/file", "--out=~/{}/new/deeper", "--backup=manager1=../{}", "link"])
+def test_directory_of_a_path_outside_the_project_is_mounted(home: Path, form: str) -> None:
+    outside = home / 'a, "b": c'
+    outside.mkdir()
+    (outside / "file").touch()
+    (home / "my app" / "link").symlink_to(outside / "file")
+    launch(home, "inspect", form.format(outside.name))
+    assert extra_mounts(home) == {outside}
+
+
+def test_system_directories_and_paths_on_nodes_are_not_mounted(home: Path) -> None:
+    for arguments in (("inspect", "/usr/bin", "/no/such/file", "/dev/stdin"), ("ssh", "manager1", "--", str(home))):
+        launch(home, *arguments)
+        assert extra_mounts(home) == set()
+
+
+def test_variables_are_passed_by_name_unless_they_describe_the_host(home: Path) -> None:
+    passed = ("TAG", "DOCKER_REGISTRY", "PYTHON_VERSION", "NODE_ENV", "SWARMDRILL_ENGINE")
+    withheld = ("PYTHONPATH", "DOCKER_CONFIG", "TMPDIR")
+    launch(home, "certify", **dict.fromkeys(passed + withheld, "hunter2"))
+    assert tuple(name for name in passed + withheld if f"--env={name}" in command(home)) == passed
+    assert "hunter2" not in (home / "calls").read_text()
+
+
+def test_only_images_that_the_host_has_are_declared_as_supplied(home: Path) -> None:
+    launch(home, "--lang", "en", "certify")
+    assert "--env=SWARMDRILL_JOB_IMAGES= mine:1" in command(home)
+    assert "tag from-host:abc mine:1" in (home / "calls").read_text()
+
+
+def test_image_is_rebuilt_for_a_new_lock_file_but_not_for_new_source(home: Path) -> None:
+    assert "building" in launch(home, "doctor").stderr
+    (home / "a clone/harness/swarmdrill/new.py").touch()
+    assert launch(home, "doctor").stderr == ""
+    (home / "a clone/requirements.lock").write_text("new==1\n")
+    assert "building" in launch(home, "doctor").stderr
+
+
+def test_clean_spares_an_engine_that_is_in_use(home: Path) -> None:
+    assert "kept the container" in launch(home, "clean", FAIL="*retire").stderr
+    assert "volume rm" not in (home / "calls").read_text()
