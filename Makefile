@@ -25,7 +25,7 @@ BASE =
 
 # The settings of `swarmdrill --help` as make variables. N is the number of clusters to run in parallel, or auto.
 SETTINGS := PROVIDER PROCEDURE DOCKER_HOST ENGINE MANAGERS WORKERS CLIENT EVEN_MANAGERS KEEP EXPORT PAUSE REUSE REPEAT EXAMPLES \
-  DAEMON_JSON TIMEOUT_SCALE SUBNET REGISTRY REPORTS_DIR STATE_DIR RECORD_STATES CLAIMS SHARD PROFILE N
+  NODE_DISK DAEMON_JSON TIMEOUT_SCALE SUBNET REGISTRY REPORTS_DIR STATE_DIR RECORD_STATES CLAIMS SHARD PROFILE N
 # Only command-line variables count: an environment variable of the same name may be meant for another program.
 GIVEN := $(foreach name,$(filter-out .% MAKE%,$(.VARIABLES)),$(if $(filter command,$(origin $(name))),$(name)))
 UNKNOWN := $(filter-out $(SETTINGS) SWARMDRILL_% ARGS BASE CONTAINER PYTHON,$(GIVEN))
@@ -189,5 +189,6 @@ lock:  ## regenerate requirements.lock from pyproject.toml, for every Python thi
 	@.swarmdrill/uv/bin/uv pip compile --quiet --universal --python-version 3.11 --extra dev --upgrade \
 	  --generate-hashes --no-emit-index-url --no-annotate --custom-compile-command 'make lock' \
 	  --output-file requirements.lock pyproject.toml
+	@.venv/bin/python tools/check_wheels.py
 
 endif
