@@ -71,6 +71,7 @@ nav:
   - index.md
   - Start:
       - install.md
+      - container.md
       - quickstart.md
       - tutorial.md
       - limits.md

@@ -118,6 +118,8 @@ FIGURES = (
     Figure("real backup, copy", "copying them into the lab", against="real backup, cp", times=1.5),
     Figure("quickstart", "`swarmdrill drill --quick`", against="longer scenario", times=1.25),
     Figure("longer scenario", "the longer of its two scenarios, run alone"),
+    Figure("quickstart, container", "`make quickstart CONTAINER=yes`", against="quickstart, host", times=1.2),
+    Figure("quickstart, host", "`make quickstart CONTAINER=no`"),
 )
 
 

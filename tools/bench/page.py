@@ -45,6 +45,7 @@ FLOW = Table("bench")
 # The standalone benchmarks, which measure only HEAD. Each has a module in `bench.parts` with `measure(rounds)`.
 PARTS = {
     Table("quickstart", "--quickstart"): "only `drill --quick`, against its scenarios run alone",
+    Table("container", "--container"): "only a second quick start in the container, against one on the host",
     Table("procedures", "--procedures"): "only `certify` and `verify`",
     Table("overhead", "--overhead"): "only a passing `certify`, against its procedure as a script",
     Table("faults", "--faults"): "only `certify --fault=all`, against one passing drill",
