@@ -164,7 +164,7 @@ def test_an_unsafe_destination_is_named_and_not_spared(init, mounts, note):
     [
         "source_directories: [/mnt/source]\nrepositories: [{path: 'ssh://u@192.0.2.1:23/./shop'}]\n"
         "postgresql_databases: [{name: all, hostname: db}]",
-        "location: {source_directories: [/mnt], repositories: ['u@vault.example.com:shop']}\n"
+        "constants: {top: /mnt}\nlocation: {source_directories: ['{top}'], repositories: ['u@vault.test:shop']}\n"
         "hooks: {postgresql_databases: [{name: all, hostname: db}]}",
     ],
 )
@@ -179,7 +179,9 @@ def test_borgmatic_is_read_from_its_configuration(init, config):
 
 def test_a_broken_configuration_leaves_the_restore_blank(init):
     write_borgmatic_config("{")
-    assert re.search(r"(?s)cannot be read.*fill in the command that restores", init(web=WEB, nightly=BORGMATIC))
+    output = init(web=WEB, nightly=BORGMATIC)
+    assert re.search(r"(?s)cannot be read: conf/config.yaml:1.*fill in the command that restores", output)
+    assert "It saves" not in output
 
 
 @pytest.mark.parametrize(

@@ -54,6 +54,11 @@ class BackupService:
     is_maintenance: bool = False  # it uses the destination, but only to prune, check or restore
 
     @property
+    def is_understood(self) -> bool:
+        """Whether its sources and destination come from its settings, and not from a guess."""
+        return self.settings is not None and not self.settings.lacks_config
+
+    @property
     def is_on_demand(self) -> bool:
         return self.scheduler is not None or self.service.is_on_demand
 

@@ -49,6 +49,7 @@ class Tool(_Section):
     signature: frozenset[str] = frozenset()  # variables that together identify a rebuilt image of any name
     job_label: str = ""  # makes the tool a scheduler, which starts the services that have this label
     config_files: tuple[str, ...] = ()  # patterns of YAML files in the container
+    constants: str = ""  # the key under which those files define values to use as {name}
     caches: tuple[str, ...] = ()  # the image's volumes that need no backup
     credentials: re.Pattern[str] | None = None  # the variables that select or open a remote destination
     maintenance: Setting = Setting()  # if set, the service only prunes or checks

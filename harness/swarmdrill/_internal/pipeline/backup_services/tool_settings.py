@@ -1,13 +1,15 @@
 """Look up a backup tool's settings in a service's environment and configuration files."""
 
+import os
 import re
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
+from pathlib import Path
 
 from swarmdrill._internal.base.documents.yaml_file import YamlFile, read_yaml
 from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.messages import Message
 from swarmdrill._internal.pipeline.backup_services.tool_files import Setting, Tool
 from swarmdrill._internal.pipeline.request.variables import interpolate
 from swarmdrill._internal.pipeline.stacks.stack_service import StackService, read_if_text
@@ -30,17 +32,28 @@ class ToolSettings:
     service: StackService
 
     @cached_property
-    def config_files(self) -> list[YamlFile]:
-        parsed = []
+    def _read_results(self) -> list[YamlFile | UsageProblem]:
+        results: list[YamlFile | UsageProblem] = []
         for pattern in self.tool.config_files:
             for path in self.service.project_files(pattern):
-                with suppress(UsageProblem):
-                    parsed.append(read_yaml(path))
-        return parsed
+                try:
+                    results.append(read_yaml(Path(os.path.relpath(path))))
+                except UsageProblem as problem:
+                    results.append(problem)
+        return results
+
+    @property
+    def config_files(self) -> list[YamlFile]:
+        return [each for each in self._read_results if isinstance(each, YamlFile) and isinstance(each.data, dict)]
+
+    @property
+    def config_errors(self) -> list[Message]:
+        return [each.message for each in self._read_results if isinstance(each, UsageProblem)]
 
     @property
     def lacks_config(self) -> bool:
-        return bool(self.tool.config_files) and not self.config_files
+        """Whether the tool's configuration files are missing from the project, or one cannot be parsed."""
+        return bool(self.config_errors or (self.tool.config_files and not self.config_files))
 
     def read(self, setting: Setting) -> list[Value]:
         values = [*self._from_environment(setting), *self._from_files(setting)]
@@ -63,8 +76,14 @@ class ToolSettings:
         if not setting.keys:
             return
         for file in self.config_files:
-            for key_path, text in file.texts.items():
+            for key_path, written in file.texts.items():
                 name = ".".join(key for key in key_path if isinstance(key, str))
                 if setting.keys.fullmatch(name):
+                    text = self._expand_constants(written, file)
                     expression = re.sub(r'(["`\\]|\$(?!\{))', r"\\\1", text)
                     yield Value(name, interpolate(text, self.service.environment) or UNREADABLE, expression)
+
+    def _expand_constants(self, text: str, file: YamlFile) -> str:
+        return re.sub(
+            r"(?<!\$)\{(\w+)\}", lambda match: file.texts.get((self.tool.constants, match[1]), match[0]), text
+        )

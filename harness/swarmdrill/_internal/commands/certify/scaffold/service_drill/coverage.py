@@ -65,7 +65,7 @@ def list_stores(
     for backup in backups:  # a source may belong to a stack that was not named
         for _, mount in _mounted_sources(backup):
             is_known = any(each.is_relative_to(mount.path) or mount.path.is_relative_to(each) for each in stores)
-            if not is_known and _may_hold_data(mount) and (backup.settings or mount.read_only):
+            if not is_known and _may_hold_data(mount) and (backup.is_understood or mount.read_only):
                 stores[mount.path] = Store(mount)
     return list(stores.values())
 
@@ -86,7 +86,7 @@ def find_coverage(backup: BackupService, stores: Sequence[Store], services: Sequ
         # Its host may be in a missing env file, or in the image.
         dumps = DUMP_COMMAND.search(texts[0]) or _DATABASE_WORD.search(f"{backup.service.key} {backup.service.image}")
         return Coverage(backup, copies, _named_in(texts, databases, backup) or (databases if dumps else []), ())
-    dumped = _dumped_by(backup, services, databases)
+    dumped = databases if backup.settings.lacks_config else _dumped_by(backup, services, databases)
     texts += [text for file in backup.settings.config_files for text in file.texts.values()]
     hooked = _named_in([each for each in texts if DUMP_COMMAND.search(each)], databases, backup)
     hooked += [each for each in databases if any(map(DUMP_COMMAND.search, each.labels.values()))]

@@ -127,7 +127,7 @@ def _data_section(
     copied = {copy.store.mount.path for each in coverages for copy in each.copies}
     # As in the ordinary draft, a path that a node may have is not emptied, unless the backup is there to restore it.
     safe_to_empty = copied | {*map(path_of, data.get("binds", ()))}
-    safe_to_empty |= {each for each in listed if Path.cwd() in each.parents}
+    safe_to_empty |= {each for each in listed if each.parent.is_relative_to(Path.cwd())}
 
     def needs_no_backup(path: PurePosixPath) -> bool:
         overlaps = (each.mount.path.is_relative_to(path) or path.is_relative_to(each.mount.path) for each in stores)
@@ -170,14 +170,14 @@ def _summarize(coverages: Sequence[Coverage], stores: Sequence[Store]) -> Iterat
             yield message("Found a backup: {name} runs {tool}.", name=name, tool=backup.settings.tool.name)
             saved: list[Store | StackService] = [copy.store for copy in each.copies]
             saved += [*each.databases, *each.hooked_databases]
-            if saved:
+            if saved and backup.is_understood:
                 yield message("It saves {names:,}.", names=list(dict.fromkeys(item.name for item in saved)))
         elif backup.scheduler:
             yield message("Found a backup: {tool} starts {name}.", name=name, tool=backup.scheduler.name)
         else:
             yield message("{name} looks like a backup, but swarmdrill does not know its tool.", name=name)
     gaps = [message("  - {gap}", gap=each) for each in coverage.describe_gaps(coverages, stores)]
-    if all(each.backup.settings for each in coverages):
+    if all(each.backup.is_understood for each in coverages):
         yield message("The backup leaves out:\n{gaps:lines}", gaps=gaps)
     else:
         yield message("As far as the stack shows, the backup leaves out:\n{gaps:lines}", gaps=gaps)

@@ -139,6 +139,8 @@ def _why_no_restore(coverage: Coverage, destination: Destination) -> Message | N
     backup, settings = coverage.backup, coverage.backup.settings
     assert settings, "only a known tool has a restore"
     name, tool = backup.service.name, settings.tool
+    if errors := settings.config_errors:
+        return message("The configuration of {name} cannot be read: {errors:;}", name=name, errors=errors)
     if settings.lacks_config:
         return message(
             "The configuration of {name} cannot be read here. Mount it from a file in this project.", name=name
