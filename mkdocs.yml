@@ -82,6 +82,7 @@ nav:
       - runbook.md
   - Test:
       - certify.md
+      - backup-services.md
       - faults.md
       - stacks.md
       - databases.md
