@@ -6,7 +6,7 @@ a command in a service's container instead. `data.exclude` lists the stores and 
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from functools import partial
@@ -147,6 +147,20 @@ class DeclaredData:
     def excluded_stores(self) -> set[str]:
         """The stores that hold no data to restore."""
         return self.resolve_stores(*self.data.exclude) | self.kept_volumes
+
+    @property
+    def backup_agents(self) -> set[str]:
+        """The services in which the procedure runs, unless the drill also treats them as the application."""
+        drill, data = self.drill.drill, self.data
+        application = [each.service for each in (*data.seed, *data.change)]
+        application += [each.service for each in data.queries] + [each.service for each in data.databases]
+        application += [each.service for each in drill.probes]
+        application += [f"{name}_{port.service}" for name, stack in self.stacks.items() for port in stack.ports()]
+
+        def resolve(entries: Iterable[str | None]) -> set[str]:
+            return {name for entry in entries if entry for name in self.resolve_services(entry)}
+
+        return resolve(each.service for each in (*drill.backup, *drill.restore)) - resolve(application)
 
     def stores_for_query(self, query: Query) -> set[str]:
         """Return the stores that a query's `volume` names. Empty if it is unset: only a running lab can tell then."""

@@ -64,6 +64,7 @@ class Scanner:
     manifest_directory: Path
     _details_by_container: dict[str, _ContainerDetails] = field(default_factory=dict)
     database_files: Mapping[str, Sequence[str]] = field(default_factory=dict)  # patterns, by store name
+    backup_agents: Collection[str] = ()  # services that own only the stores which no other service uses
 
     def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
         """Read the stores on a machine (an anonymous volume only where its task runs). Errors go into the scans.
@@ -82,7 +83,9 @@ class Scanner:
         self._details_by_container.update(_inspect_containers(machine, uninspected_ids))
         paths = _store_paths(machine, self.stores, tasks)  # this and the next two are by store
         users = {store: [each for each in tasks if each.mount_of(store)] for store in paths}
-        owner_ids = {store: _find_owner_ids(store, store_users) for store, store_users in users.items()}
+        owner_ids = {
+            store: _find_owner_ids(store, store_users, self.backup_agents) for store, store_users in users.items()
+        }
         # One run of the script writes the markers, and lists the files of all stores whose files are compared.
         marked_stores = () if stores_to_mark is None else _select_stores_to_mark(users, stores_to_mark)
         markers = {paths[store]: f"{uuid4()}\n" for store in marked_stores}
@@ -200,7 +203,9 @@ def _select_stores_to_mark(users: Mapping[Store, Sequence[RunningContainer]], na
     return [store for store in markable if store.name in names or users[store]]
 
 
-def _find_owner_ids(store: Store, users: Sequence[RunningContainer]) -> list[str]:
+def _find_owner_ids(store: Store, users: Sequence[RunningContainer], backup_agents: Collection[str]) -> list[str]:
+    # The task that restores the files always starts before they arrive, and need not read them.
+    users = [each for each in users if each.service not in backup_agents] or users
     writer_ids = [each.id for each in users if (mount := each.mount_of(store)) and mount.writable]
     return writer_ids or [each.id for each in users]  # if no user can write, all count as owners
 

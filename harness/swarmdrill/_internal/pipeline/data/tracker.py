@@ -106,7 +106,11 @@ class DataTracker:
         # A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
         checked_stores = [each for each in self.baseline.stores if each.compares_files or each.policy == "query"]
         self._scanner = replace(
-            self._scanner, stores=checked_stores, services=long_running, database_files=self.databases.own_files
+            self._scanner,
+            stores=checked_stores,
+            services=long_running,
+            database_files=self.databases.own_files,
+            backup_agents=self._declared.backup_agents,
         )
         self._has_data_to_check = bool(checked_stores or self._declared.data.queries or self._declared.data.databases)
 

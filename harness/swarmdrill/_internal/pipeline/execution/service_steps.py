@@ -114,8 +114,8 @@ class ProcedureRunner(StepRunner):
 def _run_in_container(step: Step, container: TaskContainer, variables: Mapping[str, str]) -> CommandExit:
     """Run a step's command with `docker exec`: in `sh` or, if the image has none, directly."""
     machine = container.machine
-    shell_test = machine.run(shlex.join(["docker", "exec", container.id, "sh", "-c", ":"]), check=False)
-    lacks_shell = _NO_SHELL.search(shell_test.stdout + shell_test.stderr)
+    shell_test = machine.engine.typed(f"exec {container.id} sh -c : 2>&1 | cat", why=message("a step of the procedure"))
+    lacks_shell = _NO_SHELL.search(shell_test.stdout)
     command = _plain_words(step.run) if lacks_shell else ["sh", "-c", step.run]
     if not command:
         return _NEEDS_SHELL

@@ -98,6 +98,10 @@ def wait_for_new_tasks(cluster: Cluster, name: str, old_tasks: Sequence[Document
         states = [each["Status"]["State"] for each in deciding]
         completions = service.spec["Mode"].get("ReplicatedJob", {}).get("TotalCompletions", 1)
         expects_more = service.is_updating or (len(states) < completions and set(states) <= {"complete"})
+        # Swarm sets a failed task's desired state when it decides on the retry.
+        undecided = (each for each in deciding if each["DesiredState"] in ("running", "complete"))
+        if service.restart_policy.get("MaxAttempts"):
+            expects_more |= any(each["Status"]["State"] != "complete" for each in undecided)
         if expects_more or not set(states).issubset(ENDED_STATES):
             return NotYet(message("it is still running"))
         return Done(None)
