@@ -21,9 +21,10 @@ PROGRAMS = files("swarmdrill._internal.pipeline") / "on_machines"
 # Patches STEP_SHELL to match only this test's shell, so that the watcher never signals a real lab's step on this host.
 LAUNCHER = """import json, re, runpy, sys
 program = runpy.run_path(sys.argv[1])
-watcher = program["Watcher"]
-watcher.run.__globals__["STEP_SHELL"] = re.compile(b"/bin/bash\\0" + re.escape(sys.argv[2].encode()) + b"\\0")
-watcher(json.loads(sys.argv[3])).run()
+config = json.loads(sys.argv[3])
+signals = program["load_module"](config["signaller"])
+signals.STEP_SHELL = re.compile(b"/bin/bash\\0" + re.escape(sys.argv[2].encode()) + b"\\0")
+program["Watcher"](config, signals.Signaller(config)).run()
 """
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the programs need /proc and inotify")
 # A shell's exit status for a command that a signal ended is 128 plus the number of the signal.
@@ -46,7 +47,8 @@ class Machine:
         destination = str(self.backups / only_file)
         config = {"directories": [destination], "containers": {}, "data_root": "/nowhere", "trigger": trigger}
         config |= {"address": "127.0.0.1", "peers": ["127.0.0.1"], "port": 0}
-        command = [sys.executable, "-ISc", LAUNCHER, str(PROGRAMS / "watch-backup"), self.script, json.dumps(config)]
+        config |= {"services": [], "jobs": [], "probes": [], "signaller": str(PROGRAMS / "signal-backup")}
+        command = [sys.executable, "-BISc", LAUNCHER, str(PROGRAMS / "watch-backup"), self.script, json.dumps(config)]
         with subprocess.Popen(command, stdout=subprocess.PIPE, bufsize=0) as self.watcher:
             try:
                 self.next_event("ready")

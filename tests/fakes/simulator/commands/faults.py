@@ -27,6 +27,8 @@ class BackupShell:
         self.storage, self.destination = self.daemon.files, DESTINATION
         self.write_error = ""  # the error of each write to the destination
         self.late_signals = 0  # the number of signals that will come after the script has ended
+        self.container = ""  # the service in which the scripts run, if any
+        self.is_out_of_reach = False  # whether a scheduler runs them, so that they get no signal
         self._trigger: dict[str, Any] | None = None
         self._events: dict[str, list[dict[str, object]]] = {name: [] for name in world.daemons}
         self.storage.make_folder(DESTINATION)
@@ -98,7 +100,11 @@ class BackupShell:
         if self.late_signals:
             self.late_signals -= 1
             return
-        self._log(self.daemon.name, "signalled")
+        process = {"name": "tar", "container": self.container}
+        if self.is_out_of_reach:
+            self._log(self.daemon.name, "unreached", processes=[process])
+            return
+        self._log(self.daemon.name, "signalled", processes=[process | {"signal": trigger["signal"]}])
         raise Killed if trigger["signal"] == signal.SIGKILL else ShellError("Terminated")
 
     def _add_mount_commands(self) -> None:
@@ -106,6 +112,7 @@ class BackupShell:
         for script, error in (("room=.*", NO_SPACE), ("mount --bind .*", READ_ONLY), ("umount .*", "")):
             handlers.perform(on_path + script, lambda _, error=error: setattr(self, "write_error", error))
         handlers.add(on_path + "LC_ALL=C dd .*", lambda _: self.write_error)
+        handlers.add("python3 -IS - (un)?cover .*", lambda _: self.container)
         handlers.reply(r"umount --lazy /run/swarmdrill-full/.*")
 
     def _add_outage_commands(self) -> None:

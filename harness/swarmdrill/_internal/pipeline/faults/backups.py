@@ -108,6 +108,8 @@ class BackupRunner:
         for _ in range(_MAX_SIGNAL_ATTEMPTS):
             restore_point = self.change_data()
             injection, backup = self._repeat_under_fault(fault, inject)
+            if injection.doubt:
+                return FaultTrial(fault, doubts=(injection.doubt,), backup=backup), None
             if not injection.miss_reason:  # the fault hit the backup
                 return self._finish_trial(fault, injection, backup, restore_point, first_step_index)
             # The signal missed, so this was an ordinary backup: it must have worked, and becomes the last good one.
@@ -215,7 +217,7 @@ class BackupRunner:
             steps = self._run_steps(injection.node_down)
         self._context.data_tracker.databases.excuse_crash(injection.stopped_services)
         # A procedure cannot clean up after SIGKILL, so the swarm is then judged only after the next backup.
-        is_killed = fault is Fault.KILLED and not injection.miss_reason
+        is_killed = fault is Fault.KILLED and bool(injection.effect)
         if is_killed:
             # Let Swarm finish restarting tasks: in production, the next backup comes a night later.
             with suppress(ConditionNotMet):

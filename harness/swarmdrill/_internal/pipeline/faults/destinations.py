@@ -20,6 +20,7 @@ from swarmdrill._internal.lab.servers import s3
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.backups import transfer
 from swarmdrill._internal.pipeline.context import DrillContext
+from swarmdrill._internal.pipeline.faults.container_mounts import share_mounts
 
 DestinationKind = Literal["keep", "sftp", "s3"]
 # A copy of the S3 server's objects on the client, so that they can be handled like files.
@@ -140,11 +141,17 @@ class Destinations:
             for copy_by_machine in (saved.keep, saved.servers):
                 if copy := copy_by_machine.get(self._name_before_disaster(machine)):
                     transfer.upload(machine, copy, paths=())  # no `paths` for `upload` to clear: that was done above
+            share_mounts(machine, "uncover", self.paths_on(machine, "keep"))  # a container may mount a subdirectory
 
         machines = [each for each in roles.all_machines if self._name_before_disaster(each) in changed_machine_names]
         roles.cluster.on_each(put_back_on, machines)
         if roles.client.name in changed_machine_names:
             self._push_s3_mirror()
+
+    def refresh_mounts(self) -> None:
+        """Give the running containers the current `keep` directories, after the lab has replaced those."""
+        cluster = self._context.cluster
+        cluster.on_each(lambda each: share_mounts(each, "uncover", self.paths_on(each, "keep")), cluster.machines)
 
     def truncate(self, stored_files: Sequence[StoredFile]) -> list[int]:
         """Cut off half of each file's content, and return their new sizes. Raises LabBroken."""

@@ -10,9 +10,10 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 
 @dataclass
 class Injection:
-    """An active fault. For a signal, `effect` and `miss_reason` are set only when the `with` block ends."""
+    """An active fault. For a signal, `effect`, `doubt` and `miss_reason` are set only when the `with` block ends."""
 
     effect: Message = NO_MESSAGE  # the evidence that the fault took effect
+    doubt: Message = NO_MESSAGE  # why the fault cannot reach this backup
     miss_reason: Message = NO_MESSAGE  # why the backup finished without being hit
     missed_a_write: bool = False  # the signal came too late for a file that was being written, so a retry may hit it
     blocks_every_write: bool = False  # the fault leaves the backup no place to write to
@@ -30,3 +31,7 @@ class NotApplicable(Exception):
     def __init__(self, why: Message) -> None:
         super().__init__(why)
         self.why = why
+
+
+class CannotInject(NotApplicable):
+    """A fault could hit this backup in production, but the lab cannot cause it."""

@@ -9,13 +9,14 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from pathlib import PurePosixPath
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.data.containers import running_containers
+from swarmdrill._internal.pipeline.data.containers import all_containers, running_containers
 from swarmdrill._internal.pipeline.execution.roles import wait_for_members
 from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, NotApplicable
 from swarmdrill._internal.pipeline.faults.repair import Operator
@@ -76,8 +77,29 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
         raise NotApplicable(message("Stopping the service would lose the data in its anonymous volume"))
     queried = {each.service for each in data.queries.values()}
     queried |= {each.service for each in data.databases.values() if each.is_listed}
-    service = next((each for each in candidates if each in queried), candidates[0])
+    # A backup service mounts the data too, but its own outage does not test how it copes with a missing source.
+    likely_backups = _find_likely_backup_services(deployment)
+    service = min(candidates, key=lambda each: (each not in queried, each in likely_backups))
     return [partial(_service_down, deployment, operator, service)]
+
+
+def _find_likely_backup_services(deployment: Deployment) -> set[str]:
+    """Return the running services that mount a `keep` path, or that mount the data only to read it."""
+    context = deployment.context
+    keep_paths = [PurePosixPath(each) for each in context.drill.keep]
+    stores = context.data_tracker.baseline.stores
+    data_stores = [each for each in stores if each.is_listed] or stores
+    services = set()
+    for container in all_containers(context.cluster):
+        volumes = PurePosixPath(context.cluster.machine(container.machine).data_root(), "volumes")
+        sources = [volumes / each.source for each in container.mounts]  # a bind's absolute source replaces the prefix
+        mounts_keep = any(
+            each.is_relative_to(path) or path.is_relative_to(each) for each in sources for path in keep_paths
+        )
+        writes_data = any(mount and mount.writable for mount in map(container.mount_of, data_stores))
+        if mounts_keep or not writes_data:
+            services.add(container.service)
+    return services
 
 
 def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict[str, set[str]]:

@@ -105,6 +105,7 @@ class RestoreRunner:
             backup = TakenBackup(live_state, started_at=0, ended_at=0, machine_backups=files.keep)
             restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_tracker)
             assumptions = prepare_machines_for_restore(restore_context)
+            self._destinations.refresh_mounts()
         if self.assumptions is None:
             self.assumptions = assumptions
         wait_until_settled(context.cluster, self._deployment.baseline)

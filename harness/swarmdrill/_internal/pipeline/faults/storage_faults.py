@@ -17,10 +17,10 @@ from swarmdrill._internal.lab.servers import s3, units
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.backups.transfer import COPY_TIMEOUT_SECONDS
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.data.containers import running_containers
 from swarmdrill._internal.pipeline.execution.servers import step_variables
+from swarmdrill._internal.pipeline.faults.container_mounts import share_mounts
 from swarmdrill._internal.pipeline.faults.destinations import DestinationKind, Destinations, StoredFile
-from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, NotApplicable
+from swarmdrill._internal.pipeline.faults.injection import CannotInject, Injection, Injector, NotApplicable
 
 _PAGE_BYTES = 4096
 # Room for a lock file and a log, so that the backup gets as far as its data. A small backup gets no room at all.
@@ -92,7 +92,7 @@ def plan_unavailable_destinations(context: DrillContext, destinations: Destinati
 
 
 def _raise_not_applicable(reason: Message) -> NoReturn:  # with `reason` bound, an injector that only reports a skip
-    raise NotApplicable(reason)
+    raise CannotInject(reason)
 
 
 def _destination_kinds(destinations: Destinations) -> list[DestinationKind]:
@@ -110,7 +110,7 @@ def _find_mount_targets(context: DrillContext, destinations: Destinations, kind:
         test = 'if [ -d "$path" ]; then printf "%s\\0" "$path"; elif [ -e "$path" ]; then dirname -z "$path"; fi'
         output = machine.shell.quietly(f"for path in {paths}; do {test}; done")
         for path in sorted(set(output.split("\0")[:-1])):  # each directory ends with NUL
-            if reason := _reason_not_to_mount(machine, PurePosixPath(path), has_engine=machine != context.roles.client):
+            if reason := _reason_not_to_mount(machine, PurePosixPath(path)):
                 skip_reasons.append(reason)
             else:
                 directories.setdefault(machine, []).append(path)
@@ -120,19 +120,11 @@ def _find_mount_targets(context: DrillContext, destinations: Destinations, kind:
     return _MountTargets(directories, list(dict.fromkeys(skip_reasons)), covers_all_destinations)
 
 
-def _reason_not_to_mount(machine: Machine, path: PurePosixPath, *, has_engine: bool) -> Message:
-    """Return why a fault must not mount anything over `path`; empty if it may.
-
-    A mount must not hide files of Docker or the system, and a container that already uses the path would not see it.
-    """
+def _reason_not_to_mount(machine: Machine, path: PurePosixPath) -> Message:
+    """Return why a fault must not mount anything over `path`; empty if it may."""
     data_root = machine.data_root()
     if any(PurePosixPath(each).is_relative_to(path) for each in (f"{data_root}/swarm", "/run", "/etc", "/root/.ssh")):
         return message("The backup shares {path} with Docker or the system", path=path)
-    for container in running_containers(machine) if has_engine else ():
-        for mount in (each for each in container.mounts if each.writable):
-            source = PurePosixPath(data_root, "volumes", mount.source)  # a bind's absolute source replaces the prefix
-            if source.is_relative_to(path) or path.is_relative_to(source):
-                return message("A running container has mounted {path}", path=path)
     return NO_MESSAGE
 
 
@@ -148,18 +140,24 @@ def _run_on_path(machine: Machine, path: str, script: str) -> str:
 @contextmanager
 def _mount_over(directories: _Directories, mount: str, expected_error: str) -> Iterator[list[Message]]:
     """Run the `mount` script on each directory, and confirm that writes fail. Yield a description of each place."""
+    containers: dict[str, set[str]] = {}  # the services and containers that may write to each path
     with ExitStack() as mounts:
         for machine, paths in directories.items():
             mounts.callback(machine.shell.quietly, _CLEAN_UP)
+            mounts.callback(share_mounts, machine, "uncover", paths)  # also for containers that started meanwhile
             for path in paths:
                 _run_on_path(machine, path, mount)
                 mounts.callback(_run_on_path, machine, path, _UNMOUNT)
                 if expected_error not in _run_on_path(machine, path, _TRY_WRITE):
                     raise LabBroken(message("{path} on {machine} still accepts writes", path=path, machine=machine))
+                containers.setdefault(path, set()).update(share_mounts(machine, "cover", [path]))
         places = []
         for path in sorted({path for paths in directories.values() for path in paths}):
             machines = [machine for machine, paths in directories.items() if path in paths]
-            places.append(message("{path} on {machines:,}", path=path, machines=machines))
+            place = message("{path} on {machines:,}", path=path, machines=machines)
+            if names := sorted(containers[path]):
+                place = message("{place} (mounted in {names:,})", place=place, names=names)
+            places.append(place)
         yield places
 
 

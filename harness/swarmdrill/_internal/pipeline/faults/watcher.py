@@ -2,7 +2,8 @@
 
 A first backup is only watched, to learn which `TriggerPoint`s it reaches. A later one is signalled at one of them.
 The watcher, `on_machines/watch-backup`, logs JSON events with a kind (`event`) and a Unix time (`at`). The kinds are
-the trigger points, "ready", "triggered" (at the chosen point), "signalled" (after sending the signal) and "summary".
+the trigger points, "ready", "triggered" (at the chosen point), "signalled" (with the `processes` that got the signal),
+"unreached" (with those that write the backup and cannot be signalled) and "summary".
 """
 
 import json
@@ -11,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
+from importlib.resources import files
 from typing import Any, Literal
 
 from swarmdrill._internal.base.errors import ConditionNotMet
@@ -28,6 +30,8 @@ from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, 
 # What a backup was seen to do: stop a service, stop an engine, write a file, or delete an old backup.
 TriggerPoint = Literal["service", "engine", "write", "delete"]
 _WATCHER = "watch-backup"
+_SIGNALLER = files("swarmdrill._internal.pipeline") / "on_machines" / "signal-backup"
+_SIGNALLER_PATH = "/var/lib/swarmdrill/signal-backup.py"
 _EVENT_TIMEOUT_SECONDS = 30
 # How long to wait for what survives the signal: traps and remote commands. In production they have a whole day.
 _SURVIVOR_SECONDS = 60
@@ -85,6 +89,7 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
     roles = deployment.context.roles
     services = deployment.baseline.services or {}
     long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
+    application = {name for name in long_running if services[name].wanted}
 
     def start_watching(machine: Machine) -> None:
         is_client = machine == roles.client  # the machine outside the swarm, which hosts the S3 server
@@ -94,12 +99,17 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
         config = {  # the script's docstring explains these keys
             "directories": [each for each in destinations.paths_on(machine) if each != S3_MIRROR],
             "bucket_url": s3.FILER_URL if is_client and "s3" in destinations.paths else "",  # instead of the mirror
-            "containers": {each.id: each.service for each in containers if each.service in long_running},
+            "containers": {each.id: each.service for each in containers if each.service in application},
+            "services": sorted(application),
+            "jobs": sorted(services.keys() - application),
+            "probes": [["sh", "-c", each.exec] for each in deployment.context.drill.probes if each.exec],
+            "signaller": _SIGNALLER_PATH,
             "data_root": machine.data_root(),
             "address": machine.address,
             "peers": [each.address for each in roles.all_machines],
             "trigger": asdict(trigger) if trigger else None,
         }
+        machine.shell.quietly(f"cat > {_SIGNALLER_PATH}", _SIGNALLER.read_text(encoding="utf-8"))
         start_watcher(machine, _WATCHER, json.dumps(config))
         _wait_for_event(machine, "ready", count=1)
 
@@ -175,14 +185,27 @@ def _signal_at_point(
     with watching(deployment, destinations, replace(triggers[point], signal=signal_to_send.value)) as activity:
         yield injection  # the backup runs here; afterwards, record in `injection` whether the signal hit it
     triggered, signalled = activity.of_kind("triggered"), activity.of_kind("signalled")  # earliest first
-    if triggered and signalled:
+    if unreached := activity.of_kind("unreached"):
+        injection.doubt = message(
+            "The fault did not take effect: the backup is written by {processes:;}, which no step started and which "
+            "got no signal. Run the backup's own command in a step.",
+            processes=_describe_processes(unreached),
+        )
+    elif triggered and signalled:
         injection.effect = message(
-            "{signal} reached the backup on {machines:,}, {delay:.0f} ms after {event}",
+            "{signal} reached {processes:;}, {delay:.0f} ms after {event}",
             signal=signal_to_send.name,
-            machines=sorted(each["machine"] for each in signalled),
+            processes=_describe_processes(signalled),
             delay=max(signalled[0]["at"] - triggered[0]["at"], 0) * 1000,
             event=_describe_event(point, triggered[0]),
         )
+        processes = [process for event in signalled for process in event["processes"]]
+        if killed := [each["name"] for each in processes if each["signal"] != signal_to_send]:
+            injection.effect = message(
+                "{effect}. As PID 1 without a handler, {names:,} ignores that signal, and got SIGKILL instead",
+                effect=injection.effect,
+                names=killed,
+            )
     elif triggered:  # the point was reached, but no process was left to signal
         event = _describe_event(point, triggered[0])
         injection.miss_reason = message("The backup ended too soon after {event} to be signalled", event=event)
@@ -190,3 +213,19 @@ def _signal_at_point(
         injection.missed_a_write = point == "write" and not triggered[0]["is_complete"]
     else:
         injection.miss_reason = message("The backup did not reach the point `{point}` again", point=point)
+
+
+def _describe_processes(events: Sequence[Mapping[str, Any]]) -> list[Message]:
+    """Name the programs in the `events`, with one description for each container or machine."""
+    names_by_place: dict[tuple[str, str], list[str]] = {}
+    for event in events:
+        for process in event["processes"]:
+            names = names_by_place.setdefault((event["machine"], process["container"]), [])
+            if process["name"] not in names:
+                names.append(process["name"])
+    return [
+        message("{names:,} in {container} on {machine}", names=names, container=container, machine=machine)
+        if container
+        else message("{names:,} on {machine}", names=names, machine=machine)
+        for (machine, container), names in names_by_place.items()
+    ]
