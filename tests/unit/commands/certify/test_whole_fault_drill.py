@@ -420,12 +420,45 @@ def test_upload_that_passes_a_faulty_server_gives_no_verdict(drill, fault):
     assert drill.run(fault, backup=bypass_the_fault, keep=[], servers=servers) == [3]
 
 
-@pytest.mark.parametrize(("read_only", "reason"), [(False, "A running container has mounted /backup"), (True, "")])
-def test_destination_that_a_container_can_write_to_is_not_mounted_over(drill, read_only, reason):
-    mount = {"type": "bind", "source": f"{DESTINATION}/logs", "target": "/logs", "read_only": read_only}
-    drill.services["agent"] = DATABASE | {"volumes": [mount]}
-    assert drill.run("destination-down", "killed", external={"binds": [mount["source"] + "/"]}) == [0]
-    assert drill.not_checked == reason
+@pytest.mark.parametrize("fault", ["destination-full", "destination-down"])
+@pytest.mark.parametrize(("script", "expected"), [(backup, [0]), (ignore_errors, [1, "false-success"])])
+def test_destination_that_a_container_has_mounted_is_tested(drill, fault, script, expected):
+    drill.services["agent"] = DATABASE | {"volumes": [{"type": "bind", "source": DESTINATION, "target": "/archive"}]}
+    drill.shell.container = "app_agent"
+    settings = {"external": {"binds": [f"{DESTINATION}/"]}, "data": {"exclude": [DESTINATION]}}
+    assert drill.run(fault, backup=script, **settings) == expected
+    assert drill.not_checked == ""
+    assert "/backup on manager1 (mounted in app_agent)" in drill.report["trials"][0]["effect"]
+
+
+def test_evidence_names_the_signalled_process(drill):
+    drill.shell.container = "app_agent"
+    assert drill.run("killed") == [0]
+    assert drill.report["trials"][0]["effect"].startswith("SIGKILL reached tar in app_agent on manager1, ")
+
+
+def test_writer_that_gets_no_signal_gives_no_verdict(drill):
+    drill.shell.container, drill.shell.is_out_of_reach = "app_agent", True
+    assert drill.run("killed", backup=use_lock_file) == [3]
+    assert "written by tar in app_agent on manager1" in drill.unknown_causes
+
+
+def test_outage_hits_the_application_and_not_the_service_that_backs_it_up(drill):
+    drill.services["agent"] = DATABASE | {"volumes": [DATABASE["volumes"][0] | {"read_only": True}]}
+    drill.run("service-down", data={"volumes": ["data"], "queries": []})
+    assert drill.report["trials"][0]["effect"].startswith("app_db had no running task")
+
+
+def test_run_in_which_no_named_fault_applies_gives_no_verdict(drill):
+    assert drill.run("node-down") == [3]
+    assert "None of the requested faults applies" in drill.unknown_causes
+
+
+@pytest.mark.parametrize(("faults", "status"), [(["destination-down", "killed"], 3), (["all"], 0)])
+def test_destination_that_the_lab_cannot_break_gives_no_verdict_if_the_fault_was_named(drill, faults, status):
+    drill.shell.storage.make_folder("/root/.ssh")
+    assert drill.run(*faults, keep=[DESTINATION, "/root/.ssh"]) == [status]
+    assert "with Docker or the system" in (drill.unknown_causes if status else drill.not_checked)
 
 
 @pytest.mark.parametrize(("keep", "reason"), [([], "no keep path"), (["/var/lib/docker/volumes"], "holds live data")])

@@ -26,7 +26,7 @@ from swarmdrill._internal.judge.faults.runs import (
     assess_restore,
     is_damage_unnoticed,
 )
-from swarmdrill._internal.judge.reasons import Cause
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
@@ -38,7 +38,7 @@ from swarmdrill._internal.pipeline.faults import outage_faults, storage_faults, 
 from swarmdrill._internal.pipeline.faults.backup_files import choose_files_to_damage
 from swarmdrill._internal.pipeline.faults.backups import BackupRunner, GoodBackup, PendingRestore, SwarmContents
 from swarmdrill._internal.pipeline.faults.destinations import S3_MIRROR, Destinations, StoredFile
-from swarmdrill._internal.pipeline.faults.injection import Injector, NotApplicable
+from swarmdrill._internal.pipeline.faults.injection import CannotInject, Injector, NotApplicable
 from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultReport
 from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.faults.restores import RestoreRunner
@@ -88,9 +88,18 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     supplies = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
     assumptions = (*describe_guessed_roles(context.drill, request.stacks), *supplies)
     judgement = judge_faults(recording)
+    is_untested = _are_chosen_by_name(request.faults) and all(each.skipped for each in trials)
+    if is_untested and judgement.verdict is DrillVerdict.RESTORES:
+        recording = replace(recording, doubts=(message("None of the requested faults applies to this drill"),))
+        judgement = judge_faults(recording)
     _trace_results(judgement)
     report = FaultReport.from_judgement(judgement, disaster, assumptions)
     return FaultOutcome(replace(report, never_ran=tuple(deployment.services_that_never_ran)), recording.dump())
+
+
+def _are_chosen_by_name(faults: Sequence[Fault]) -> bool:
+    """Return whether the user picked these faults. `all` asks only for those that can be tested."""
+    return set(faults) != set(Fault)
 
 
 def _trace_results(judgement: FaultJudgement) -> None:
@@ -216,7 +225,11 @@ class _FaultDrill:
         try:
             trial, pending = self._backups.run_trial(fault, inject)
         except NotApplicable as reason:
-            self._add_trial(FaultTrial(fault, skipped=reason.why))
+            if isinstance(reason, CannotInject) and _are_chosen_by_name(self._faults):
+                doubt = message("The lab cannot cause this fault: {why}", why=reason.why)
+                self._add_trial(FaultTrial(fault, doubts=(doubt,)))
+            else:
+                self._add_trial(FaultTrial(fault, skipped=reason.why))
             return
         except _FATAL_ERRORS as problem:
             self._add_trial(FaultTrial(fault, doubts=(summarize_error(problem),)))
