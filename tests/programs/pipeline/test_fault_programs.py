@@ -100,6 +100,20 @@ def test_exit_status_of_a_trap_that_hides_the_signal_is_recorded(machine):
         assert machine.run_step("trap 'exit 0' TERM; (echo data > new; exec sleep 60); exit 9") == 0
 
 
+@pytest.mark.parametrize("wrapper", ["timeout 60 bash ../inner", "script -qec 'exec bash ../inner' /dev/null"])
+def test_signal_reaches_a_command_with_its_own_process_group_or_terminal(machine, wrapper):
+    (machine.directory / "inner").write_text("trap 'exit 7' TERM; (echo data > new; exec sleep 60); exit 9")
+    with machine.watching(point="write", ordinal=1, signal=signal.SIGTERM):
+        assert machine.run_step(f"exec {wrapper}") == 7
+        assert "bash" in {each["name"] for each in machine.next_event("signalled")["processes"]}
+
+
+def test_writer_that_has_left_the_step_is_reported(machine):
+    with machine.watching(point="write", ordinal=1, signal=signal.SIGKILL):
+        machine.run_step("sleep 60 | setsid tee new")
+        assert machine.next_event("unreached")["processes"] == [{"name": "tee", "container": ""}]
+
+
 def test_signal_is_sent_at_the_second_file_written(machine):
     """`lock` is the first file. Renaming it and creating a directory do not count, so `day/new` is the second."""
     with machine.watching(point="write", ordinal=2, signal=signal.SIGKILL):

@@ -246,6 +246,7 @@ class BackupRunner:
         unrun_step_errors = [
             message("`{line}` could not run on {machine}", line=title_of(each), machine=node_down)
             for each in context.drill.backup
+            if not each.service  # such a step finds its own nodes, and reports one that is down
             if node_down in context.roles.machines_for(each.on) and not each.allow_failure
         ]
         runs = context.step_runner.run("backup", context.drill.backup, context.roles, only_machines=available_machines)
