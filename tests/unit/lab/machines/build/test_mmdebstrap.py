@@ -32,6 +32,10 @@ def test_proxy_is_passed_outside_the_command_line(shim: Shim) -> None:
     assert "sesame" not in " ".join(command)
 
 
+def test_errors_of_apt_are_not_silenced(shim: Shim) -> None:
+    assert adapt_to_host([*BUILD, "--quiet"]) == (BUILD, {})
+
+
 def test_only_mmdebstrap_leaves_the_group_that_newgrp_gave(shim: Shim, monkeypatch: pytest.MonkeyPatch) -> None:
     shim("sg", "true")
     assert adapt_to_host(BUILD) == (BUILD, {})

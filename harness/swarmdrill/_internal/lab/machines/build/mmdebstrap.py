@@ -20,9 +20,11 @@ _NETWORK_OPTIONS = ("Acquire::http", "Acquire::https", "Acquire::ForceIPv4", "Ac
 
 def adapt_to_host(command: Sequence[str]) -> tuple[list[str], dict[str, str]]:
     """Return the command to run instead, and its additional variables. Other programs' commands stay as they are."""
-    adapted, variables = list(command), {}
     if PROGRAM not in command:
-        return adapted, {}
+        return list(command), {}
+    # The output is shown only after a failure, and --quiet would hide its cause, such as a proxy's refusal.
+    adapted = [word for word in command if word != "--quiet"]
+    variables = {}
     if options := tools.command_output(["apt-config", "dump", "--no-empty", *_NETWORK_OPTIONS]):
         lines = [line for line in options.splitlines() if line.lower().startswith("acquire::")]  # without warnings
         variables[OPTIONS_VARIABLE] = "\n".join(lines)
