@@ -88,6 +88,7 @@ nav:
       - databases.md
       - database-engines.md
       - data.md
+      - steps.md
       - isolation.md
       - servers.md
       - shop.md
