@@ -261,7 +261,8 @@ class _PageBuilder:
             yield f"{', '.join(sorted(runs))} $ {first_line}"
             yield from (f"  > {line}" for line in more_lines)
             if self._repeats_a_directory_check(command, runs.values()):
-                yield f"  ({self._translate(message('the same files as before'))})"
+                note = message("the same files as before")
+                yield f"  ({self._translate(note)})"
             else:
                 yield from self._format_outputs(runs)
 
