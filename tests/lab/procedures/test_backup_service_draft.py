@@ -11,19 +11,27 @@ from product.running import Product
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
-# By its variables, `backup` counts as a rebuilt offen/docker-volume-backup. SCRIPT does that tool's work.
+# By its variables, `backup` counts as a rebuilt resticker. SCRIPT does that tool's work.
 STACK = """\
 services:
   web: {image: nginx, volumes: ["uploads:/uploads", "forgotten:/forgotten"]}
   backup:
     image: nginx
-    environment: {BACKUP_CRON_EXPRESSION: "@daily", BACKUP_PRUNING_PREFIX: backup-}
-    volumes: ["uploads:/backup/uploads:ro", "./archives:/archive"]
-    configs: [{source: script, target: /usr/bin/backup, mode: 0555}]
+    environment: {BACKUP_CRON: "@daily", RESTIC_BACKUP_SOURCES: /data}
+    volumes: ["uploads:/data/uploads:ro", "./archives:/mnt/restic"]
+    configs:
+      - {source: script, target: /usr/bin/backup, mode: 0555}
+      - {source: script, target: /usr/bin/restic, mode: 0555}
 configs: {script: {file: backup.sh}}
 volumes: {uploads: {}, forgotten: {}}
 """
-SCRIPT = "#!/bin/sh\ntar -czf /archive/backup-$(date +%s).tar.gz /backup\n"
+SCRIPT = """\
+#!/bin/sh
+case $1 in
+  "") cp -a /data "/mnt/restic/$(date +%s%N)" ;;
+  restore) cp -a "$(ls -d /mnt/restic/* | tail -n 1)" "$4/data" ;;
+esac
+"""
 SEED = {"service": "web", "run": "head -c 99999 /dev/urandom | tee /forgotten/a > /uploads/a; chown -R 70 /uploads"}
 
 
