@@ -32,6 +32,14 @@ ALLOWED_DOCKER_STRINGS = {
     "pipeline/execution/supplied_images.py": ["docker pull --quiet "],
     # The client machine has no engine. Its docker client reaches a manager over ssh, as a user's does.
     "pipeline/execution/provisioning.py": ["docker stack deploy --resolve-image never --with-registry-auth "],
+    # The text of steps that `init` writes into a drill.
+    "commands/certify/scaffold/service_drill/steps.py": [
+        "docker cp ",
+        "docker ps --quiet --filter label=com.docker.swarm.service.name=",
+        "docker service rollback --detach ",
+        "docker service scale --detach ",
+        "docker service update --detach --constraint-add node.id==none ",
+    ],
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],
 }
