@@ -44,6 +44,7 @@ from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.faults.restores import RestoreRunner
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
+from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 
 _SIGNAL_BY_FAULT = {Fault.INTERRUPTED: signal.SIGTERM, Fault.KILLED: signal.SIGKILL}
 # Only a second backup prunes old ones, shows the size of an incremental one, and leaves an older one to fall back on.
@@ -94,7 +95,11 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
         judgement = judge_faults(recording)
     _trace_results(judgement)
     report = FaultReport.from_judgement(judgement, disaster, assumptions)
-    return FaultOutcome(replace(report, never_ran=tuple(deployment.services_that_never_ran)), recording.dump())
+    return FaultOutcome(
+        replace(report, never_ran=tuple(deployment.services_that_never_ran)),
+        recording.dump(),
+        substitutions=tuple(context.interval_shortener.substitutions.values()),
+    )
 
 
 def _are_chosen_by_name(faults: Sequence[Fault]) -> bool:
@@ -141,7 +146,11 @@ class _FaultDrill:
         self._is_registry_static = disaster is Disaster.REGISTRY_LOST and not deployment.context.drill.data.change
 
     def run(self) -> None:
-        if not self._make_first_backups():
+        context = self._deployment.context
+        has_backed_up = self._make_first_backups()
+        runs_without_fault = [*context.step_runner.runs]
+        if not has_backed_up:
+            require_step_needs_met(runs_without_fault, context.declared, has_drill_failed=True)
             self.stop_reason = message("The backup does not work even without a fault")
             return
         pre_fault_backup = self._backups.good_backups[-1]
@@ -153,6 +162,8 @@ class _FaultDrill:
             return
         good_backup = self._find_restorable_backup(pre_fault_backup)  # to recover from when a later restore fails
         if not good_backup:
+            runs_without_fault += (each for each in context.step_runner.runs if each.phase == "restore")
+            require_step_needs_met(runs_without_fault, context.declared, has_drill_failed=True)
             self.stop_reason = message("The backup does not restore even without a fault")
             return
         for position, pending in reversed(self._pending_restores.items()):  # newest first

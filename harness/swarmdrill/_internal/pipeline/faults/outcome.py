@@ -120,3 +120,4 @@ class FaultOutcome:
     report: FaultReport
     recording: str = ""
     bad_request: RedactedText = ""
+    substitutions: Sequence[RedactedText] = ()  # those that only the running lab showed to be necessary
