@@ -1,0 +1,3 @@
+# The shop's PostgreSQL, with the pg_dumpall that the official image has.
+FROM registry.shop.example/db:1
+COPY --from=shop-packages:trixie /usr/lib/postgresql/17/bin/pg_dumpall /usr/lib/postgresql/17/bin/
