@@ -8,9 +8,13 @@
 # shellcheck source-path=SCRIPTDIR
 source "$(dirname "$(realpath "$0")")/common.sh"
 
+sockets=$(mktemp -d)
+trap 'rm -rf "$sockets"' EXIT
+ssh_options=(-n -o BatchMode=yes -o ConnectTimeout=10 -o ControlMaster=auto -o ControlPersist=20 -S "$sockets/%C")
+
 on() {
     local command=("${@:2}")
-    ssh -n -o BatchMode=yes -o ConnectTimeout=10 "$1" "\$([ \$(id -u) = 0 ] || echo sudo -n) ${command[*]@Q}"
+    ssh "${ssh_options[@]}" "$1" "\$([ \$(id -u) = 0 ] || echo sudo -n) ${command[*]@Q}"
 }
 restore_on() { on "$1" /opt/nightly-backup/restore.sh "${options[@]}" "$2"; }
 swarm() { on "$manager" docker "$@"; }

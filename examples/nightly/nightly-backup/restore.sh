@@ -26,15 +26,21 @@ choose() {
     say "Using $1 from $(date '+%F %T %Z' --date="$chosen_time")."
 }
 
-# download PATH DIRECTORY: put that path of the chosen snapshot into the directory.
+# size_of PATH: print its bytes in the chosen snapshot.
+size_of() {
+    restic ls --json --recursive "$snapshot" "$1" |
+        jq -en 'reduce (inputs | select(.path)) as $file (null; . + ($file.size // 0))' ||
+        fail "$1 is not in that snapshot, or cannot be read. Choose an older one with --before."
+}
+
+# download PATH DIRECTORY BYTES: put that path of the chosen snapshot into the directory.
 download() {
-    local size free pattern
-    size=$(restic ls --json --recursive "$snapshot" "$1" | jq -n 'reduce inputs as $file (0; . + $file.size)')
+    local size=$3 free pattern
     free=$(df --output=avail --block-size=1 "$2" | tail -1)
     ((size + size / 10 < free)) || fail "$2 has no room for $(numfmt --to=si "$size")B."
     pattern=$(basename "$1" | sed 's/[][*?\\]/\\&/g')
     restic restore --quiet --sparse "$snapshot:$(dirname "$1")" --include="/$pattern" --target="$2"
-    [[ -e $2/${1##*/} ]] || fail "$1 is not in that snapshot. Choose an older one with --before."
+    [[ -e $2/${1##*/} ]] || fail "restic did not restore $1."
 }
 
 may_replace() {
@@ -53,19 +59,22 @@ stage() {
 }
 
 fetch_path() {
+    local size
     may_replace "$1" || return 0
+    size=$(size_of "$1")
     stage "$1"
-    download "$1" "$1.restoring"
+    download "$1" "$1.restoring" "$size"
 }
 
 # A dump is loaded into a new server on an empty volume. That also works if the old server no longer starts.
 fetch_database() {
-    local service=$1 path device
+    local service=$1 path device size
     device=$(docker volume inspect --format '{{index .Options "device"}}' "$2" 2> /dev/null) || device=
     path=$(realpath -m "${device:-$(volume_path "$2")}")
     may_replace "$path" || return 0
     choose "database:$service"
-    download /dump "$plan"
+    size=$(size_of /dump)
+    download /dump "$plan" "$size"
     mv "$plan/dump" "$plan/dumps/$service"
     [[ -e $path ]] || return 0
     stage "$path"

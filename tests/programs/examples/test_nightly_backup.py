@@ -1,0 +1,314 @@
+"""The guards of examples/nightly, with stand-ins for Docker, systemd, ssh and restic.
+
+How the real programs respond is tested on a lab, in tests/lab/procedures/test_nightly_example.py.
+"""
+
+import fcntl
+import json
+import os
+import shutil
+import socket
+import subprocess
+
+import pytest
+
+from product.checkout import ROOT
+
+pytestmark = pytest.mark.skipif(not shutil.which("jq"), reason="needs jq")
+SETTINGS = """
+WAIT_SECONDS=0 DATABASES=("worker1 db rows postgres") PATHS=()
+"""
+# Each program logs its call, fails if a line of the file `failing` matches it, and answers from the test's files.
+STAND_IN = r"""#!/bin/bash
+cd "$FAKE"
+call="${0##*/} $*"
+call=${call//\'/}
+echo "${call%%$'\n'*}" >> calls
+case $call in
+'docker info'*Name*) echo "$(< name) $(< membership) $FAKE/docker" ;;
+'docker info'*) cat swarm ;;
+'docker ps'*Names*) cat names ;;
+'docker ps'*id=*) echo web ;;
+'docker ps'*) cat tasks ;;
+'docker inspect'*) echo /run/docker/netns/1 ;;
+'docker node ls'*) jq -r '.[].ID' nodes ;;
+'docker node inspect'*json*) jq '.[2]' nodes ;;
+'docker node inspect'*self) echo ready reachable ;;
+'docker node inspect'*) cat nodes ;;
+'docker volume ls'*) ls docker/volumes ;;
+'docker volume inspect'*Mountpoint*) echo "$FAKE/docker/volumes/$5/_data" ;;
+'docker volume inspect --format'*) ;;
+'docker volume inspect'*)
+    jq -n '$ARGS.positional | map({Name: ., Mountpoint: "\(env.FAKE)/docker/volumes/\(.)/_data"})' --args "${@:3}" ;;
+'dockerd --help') echo --validate ;;
+'systemctl show'*) cat drop-in ;;
+'systemctl try-restart'*) scripts/copy-state.sh ;;
+curl*) cat containers ;;
+'restic backup'*) echo '{"snapshot_id": "new"}' ;;
+restic*snapshots*) cat snapshots ;;
+restic*' ls '*) echo "{\"path\": \"/\", \"size\": $(< size)}" ;;
+restic*restore*/dump*) echo rows > "${7#*=}/dump" ;;
+restic*restore*) mkdir "${7#*=}/_data"; echo "${5%%:*}" > "${7#*=}/_data/file" ;;
+ssh*'docker info'*Name*) grep "^${*: -2:1} " survey ;;
+esac
+! grep -qEf failing <<< "${call//$'\n'/ }"
+"""
+RESTART = "systemctl try-restart docker"
+
+
+class Node:
+    """The drained follower of a healthy swarm, until a test changes that."""
+
+    def __init__(self, directory, address):
+        self.directory = directory
+        shutil.copytree(ROOT / "examples/nightly/nightly-backup", directory / "scripts")
+        (directory / "bin").mkdir()
+        for program in ("docker", "dockerd", "systemctl", "restic", "curl", "ssh", "nsenter"):
+            (directory / "bin" / program).write_text(STAND_IN, encoding="utf-8")
+            (directory / "bin" / program).chmod(0o755)
+        for path in ("swarm", "volumes/uploads/_data", "volumes/rows/_data"):
+            (directory / "docker" / path).mkdir(parents=True)
+            (directory / "docker" / path / "file").write_text("live\n", encoding="utf-8")
+        self.managers = [manager(number, address) for number in (1, 2, 3)]
+        snapshots = [{"id": f"day{day}", "time": f"2026-03-0{day}T02:30:00.5+01:00", "paths": []} for day in (1, 2)]
+        self.set(name="manager3", membership="active", swarm=swarm(), settings=SETTINGS, snapshots=snapshots)
+        self.set(names="", tasks="abc\n", containers=[], failing="", size=1, **{"drop-in": "copy-state.sh"})
+
+    def set(self, **files):
+        for name, value in files.items():
+            (self.directory / name).write_text(value if isinstance(value, str) else json.dumps(value), encoding="utf-8")
+
+    def run(self, script, *arguments):
+        self.set(nodes=self.managers, calls="")
+        environment = {
+            "PATH": f"{self.directory}/bin:{os.environ['PATH']}",
+            "FAKE": str(self.directory),
+            "NIGHTLY_BACKUP_WORK": f"{self.directory}/work",
+            "NIGHTLY_BACKUP_ENV": f"{self.directory}/settings",
+        }
+        command = [self.directory / "scripts" / script, *arguments]
+        result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=False)
+        self.calls = (self.directory / "calls").read_text(encoding="utf-8")
+        self.output = result.stderr
+        return result.returncode
+
+    def contents(self, volume):
+        """Return what the volume's directory holds, and then each directory beside it."""
+        directories = sorted((self.directory / "docker/volumes" / volume).iterdir())
+        return ["".join(file.read_text(encoding="utf-8").strip() for file in each.glob("file")) for each in directories]
+
+
+def manager(number, address):
+    return {
+        "ID": f"manager{number}",
+        "Spec": {"Role": "manager", "Availability": "drain"},
+        "Status": {"State": "ready"},
+        "ManagerStatus": {"Reachability": "reachable", "Addr": address, "Leader": number == 1},
+    }
+
+
+def swarm(*, autolock=False):
+    return {"NodeID": "manager3", "Cluster": {"ID": "s", "Spec": {"EncryptionConfig": {"AutoLockManagers": autolock}}}}
+
+
+@pytest.fixture
+def node(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        yield Node(tmp_path, f"127.0.0.1:{server.getsockname()[1]}")
+
+
+def assert_only_the_state_is_skipped(node, reason):
+    assert node.run("backup.sh") == 1
+    assert reason in node.output
+    assert "Saved files." in node.output
+    assert RESTART not in node.calls
+    assert "forget" not in node.calls
+
+
+def test_idle_follower_saves_the_state_and_prunes(node):
+    assert node.run("backup.sh") == 0, node.output
+    assert node.calls.index(RESTART) < node.calls.index("--tag=state") < node.calls.index("restic forget")
+    assert not (node.directory / "work/state").exists()
+
+
+@pytest.mark.parametrize(
+    ("files", "reason"),
+    [
+        ({"names": "web.1"}, "would stop web.1"),
+        ({"swarm": swarm(autolock=True)}, "autolock"),
+        ({"swarm": {"NodeID": "manager3"}}, "no leader"),
+        ({"drop-in": ""}, "install.sh"),
+        ({"failing": "dockerd --validate"}, "would not start again"),
+        ({"failing": "docker ps"}, "incomplete"),
+        ({"failing": "docker node update"}, "incomplete"),
+        ({"failing": "docker node inspect"}, "incomplete"),
+    ],
+)
+def test_docker_is_not_restarted_unless_that_is_known_to_be_safe(node, files, reason):
+    node.set(**files)
+    assert_only_the_state_is_skipped(node, reason)
+
+
+@pytest.mark.parametrize(
+    ("index", "section", "change", "reason"),
+    [
+        (2, "ManagerStatus", {"Leader": True}, "is the leader"),
+        (2, "Spec", {"Availability": "active"}, "Drain manager3"),
+        (1, "ManagerStatus", {"Reachability": "unreachable"}, "1 of 3 managers"),
+        (1, "Status", {"State": "down"}, "1 of 3 managers"),
+        (1, "Spec", {"Role": "worker"}, "1 of 3 managers"),
+    ],
+)
+def test_docker_is_not_restarted_if_the_swarm_needs_it(node, index, section, change, reason):
+    node.managers[index][section] |= change
+    assert_only_the_state_is_skipped(node, reason)
+
+
+def test_dead_manager_that_is_still_listed_as_reachable_does_not_count(node):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        node.managers[1]["ManagerStatus"]["Addr"] = f"127.0.0.1:{closed.getsockname()[1]}"
+        assert_only_the_state_is_skipped(node, "no quorum")
+
+
+@pytest.mark.parametrize(("managers", "restarts"), [(4, False), (5, True)])
+def test_one_manager_may_be_down_among_five_but_not_four(node, managers, restarts):
+    node.managers += [manager(number, node.managers[0]["ManagerStatus"]["Addr"]) for number in range(4, managers + 1)]
+    node.managers[1]["Status"]["State"] = "down"
+    node.run("backup.sh")
+    assert (RESTART in node.calls) == restarts
+    assert "manager4 has no backup" in node.output
+
+
+def test_failed_copy_of_the_state_is_not_saved(node):
+    shutil.rmtree(node.directory / "docker/swarm")
+    assert node.run("backup.sh") == 1
+    assert "could not be copied" in node.output
+    assert "--tag=state" not in node.calls
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"failing": "restic unlock"},
+        {"failing": "systemctl is-active"},
+        {"membership": "inactive"},
+        {"name": "stranger"},
+        {"settings": "STATE_NODE=manger3"},
+        {"settings": "DATABASES=('wroker1 db rows postgres')"},
+        {"settings": "RESTIC_PASSWORD=secret\r\n"},
+    ],
+    ids=str,
+)
+def test_backup_does_not_begin(node, files):
+    node.set(**files)
+    assert node.run("backup.sh") == 1
+    assert "restic backup" not in node.calls
+    assert RESTART not in node.calls
+
+
+def test_backup_and_restore_exclude_each_other(node):
+    (node.directory / "work").mkdir()
+    with (node.directory / "work/lock").open("wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        assert node.run("backup.sh") == node.run("restore.sh", "fetch") == 1
+    assert "Another backup or restore" in node.output
+
+
+def test_database_is_dumped_instead_of_copied(node):
+    node.set(name="worker1")
+    assert node.run("backup.sh") == 0, node.output
+    assert node.calls.count("--add=complete") == 2
+    assert "uploads/_data" in node.calls
+    assert "rows/_data" not in node.calls
+
+
+@pytest.mark.parametrize("files", [{"failing": "tag=database"}, {"tasks": ""}, {"tasks": "abc\ndef\n"}], ids=str)
+def test_failed_dump_is_not_marked_complete_and_the_files_are_still_saved(node, files):
+    node.set(name="worker1", **files)
+    assert node.run("backup.sh") == 1
+    assert node.calls.count("--add=complete") == 1
+    assert "Saved files." in node.output
+    assert "forget" not in node.calls
+
+
+def test_damaged_repository_is_not_pruned(node):
+    node.set(name="worker1", failing="restic check")
+    assert node.run("backup.sh") == 1
+    assert "forget" not in node.calls
+
+
+@pytest.mark.parametrize(
+    ("writable", "setting", "status"),
+    [(True, "", 1), (False, "", 0), (True, "EXCLUDE=('*/bin')", 0), (True, 'PATHS=("worker1 $FAKE/bin")', 0)],
+)
+def test_writable_bind_mount_must_be_saved_or_excluded(node, writable, setting, status):
+    mounts = [{"Type": "bind", "Source": f"{node.directory}/bin", "RW": writable}]
+    node.set(name="worker1", containers=[{"Id": "abc", "Mounts": mounts}], settings=SETTINGS + setting)
+    assert node.run("backup.sh") == status, node.output
+
+
+@pytest.mark.parametrize(("options", "restored"), [((), "day2"), (("--before=2026-03-02 01:00Z",), "day1")])
+def test_restore_keeps_the_old_volume_and_restarts_only_its_tasks(node, options, restored):
+    node.set(containers=[{"Id": f"on-{name}", "Mounts": [{"Name": name, "RW": True}]} for name in ("uploads", "rows")])
+    assert node.run("restore.sh", "--overwrite", *options, "volume", "uploads") == 0, node.output
+    assert node.contents("uploads") == [restored, "live"]
+    assert "--tag=files,complete" in node.calls
+    assert "docker stop on-uploads\n" in node.calls
+
+
+@pytest.mark.parametrize("target", [("volume", "uploads"), ("database", "db")], ids=str)
+@pytest.mark.parametrize(
+    ("options", "files"),
+    [
+        ((), {}),
+        (("--overwrite",), {"failing": "restic --no-lock restore"}),
+        (("--overwrite",), {"size": 10**15}),
+        (("--overwrite", "--before=2020-01-01"), {}),
+        (("--overwrite", "--before=nonsense"), {}),
+    ],
+    ids=str,
+)
+def test_refused_restore_changes_nothing(node, target, options, files):
+    node.set(name="worker1", **files)
+    assert node.run("restore.sh", *options, *target) == 1
+    assert node.contents("uploads") == node.contents("rows") == ["live"]
+    assert "docker exec" not in node.calls
+
+
+def test_half_loaded_database_is_neither_served_nor_backed_up(node):
+    node.set(name="worker1", failing="sh load$")
+    assert node.run("restore.sh", "--overwrite", "database", "db") == 1
+    assert node.contents("rows") == ["", "live"]
+    assert "-D INPUT" not in node.calls
+    assert node.run("backup.sh") == 1
+    assert "tag=database" not in node.calls
+
+    node.set(failing="")
+    assert node.run("restore.sh", "load") == 0
+    assert "-D INPUT" in node.calls
+    assert node.run("backup.sh") == 0
+
+
+def test_live_swarm_state_is_never_replaced(node):
+    assert node.run("restore.sh", "--overwrite", "apply-state") == 1
+    assert "never replaced" in node.output
+
+
+@pytest.mark.parametrize(
+    ("state", "failing", "reason"),
+    [
+        ("active true", "node ls", "no leader"),
+        ("locked false", "node ls", "no leader"),
+        ("active true", "worker1 .*docker info", "Start worker1"),
+        ("active true", "worker1 .* fetch$", "No data was replaced"),
+        ("inactive false", "fetch-state", "No data was replaced"),
+    ],
+)
+def test_swarm_restore_stops_before_it_changes_any_node(node, state, failing, reason):
+    lost = "".join(f"{name} inactive false\n" for name in ("manager2", "manager3", "worker1"))
+    node.set(survey=f"manager1 {state}\n{lost}", failing=failing)
+    assert node.run("restore-swarm.sh", "--overwrite") == 1
+    assert reason in node.output
+    assert "apply" not in node.calls
+    assert "swarm join" not in node.calls
