@@ -12,6 +12,6 @@ load)
     psql -X postgres -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE client_addr IS NOT NULL"
     # The dump begins by dropping and creating every role, which fails for the one that loads it.
     sed -E "1,/^\\\\connect /{/^(DROP ROLE IF EXISTS|CREATE ROLE) \"?$PGUSER\"?;\$/d;}" |
-        psql -X --quiet --set=ON_ERROR_STOP=1 postgres
+        PGOPTIONS=--client-min-messages=warning psql -X --quiet --set=ON_ERROR_STOP=1 postgres
     ;;
 esac
