@@ -12,7 +12,8 @@ restic() { timeout --verbose --foreground --signal=INT --kill-after=10 "$TIME_LI
 # save TAG ARGUMENT...: restic also stores a snapshot that it could not read in full. Restores take only complete ones.
 save() {
     local id
-    id=$(restic backup --quiet --json --tag="$1" --group-by=tags "${@:2}" | jq -er '.snapshot_id // empty')
+    id=$(restic backup --quiet --json --tag="$1" --group-by=tags "${@:2}" | jq -er '.snapshot_id // empty') ||
+        fail "Could not save $1."
     restic tag --quiet --add=complete "$id" > /dev/null
     say "Saved $1."
 }
@@ -21,18 +22,18 @@ save_database() {
     local service=$1 volume=$2 script task
     script=$(< "$here/$3.sh")
     [[ ! -e $work/unloaded/$service ]] || fail "The restore of $service is unfinished. Run: restore.sh load"
-    task=$(docker ps --quiet --filter "label=com.docker.swarm.service.name=$service" --filter "volume=$volume")
-    [[ $task =~ ^[0-9a-f]+$ ]] || fail "$service was not saved: exactly one task must run here with the volume $volume."
+    task=$(database_task "$service" "$volume")
     save "database:$service" --stdin-filename=dump --stdin-from-command -- docker exec "$task" sh -c "$script" sh dump
 }
 
 save_files() {
-    local name path writable paths=() skipped=("${EXCLUDE[@]}") status=0
-    for_this_node "${DATABASES[@]}" | while read -r _ name _; do skipped+=("$name"); done
+    local name path writable paths=() dumped=() status=0
+    for_this_node "${DATABASES[@]}" | while read -r _ name _; do dumped+=("$(data_path "$name")"); done
     docker volume ls --quiet --filter driver=local | sed -E "/$ANONYMOUS/d" |
         xargs -r docker volume inspect | jq -r '.[] | select(.Options.device | not) | "\(.Name) \(.Mountpoint)"' |
         while read -r name path; do
-            matches "$name" "${skipped[@]}" || paths+=("$(realpath -m "$path")")
+            path=$(realpath -m "$path")
+            matches "$name" "${EXCLUDE[@]}" || is_within "$path" "${dumped[@]}" || paths+=("$path")
         done
     for_this_node "${PATHS[@]}" | while read -r path; do
         [[ $path == /* && -e $path ]] || fail "No files were saved: $path in PATHS is not an existing, absolute path."
@@ -41,14 +42,19 @@ save_files() {
     # With the procedure itself, even a node without data has a snapshot. So a missing one is always an error.
     save files "$here" "${paths[@]}"
 
-    for path in "${paths[@]}"; do
-        mountpoint --quiet "$path" || continue
-        say "restore.sh cannot replace the mount point $path. List the directories in it in PATHS instead."
+    for path in "${paths[@]}" "${dumped[@]}"; do
+        has_mounts "$path" || continue
+        say "restore.sh could not replace $path, which is or holds a mount point. Keep the data in directories below it."
+        status=1
+    done
+    for path in "${dumped[@]}"; do
+        is_within "$path" "${paths[@]}" || continue
+        say "PATHS must not include $path, which holds a database. List the directories beside it."
         status=1
     done
     list_mounts | while IFS=$'\t' read -r _ writable name path; do
-        if [[ $writable == false || -S $path ]] || matches "$name" "${skipped[@]}"; then continue; fi
-        if is_within "$path" "${paths[@]}"; then continue; fi
+        if [[ $writable == false || -S $path ]] || matches "$name" "${EXCLUDE[@]}"; then continue; fi
+        if is_within "$path" "${paths[@]}" "${dumped[@]}"; then continue; fi
         say "$name is writable, and was not saved. Add its path to PATHS, or $name to EXCLUDE."
         status=1
     done

@@ -56,7 +56,7 @@ open_node() {
     flock --nonblock 9 || fail "Another backup or restore is running."
 }
 
-tasks_of() { docker ps --quiet --filter "label=com.docker.swarm.service.name=$1"; }
+tasks_of() { docker ps --quiet --no-trunc --filter "label=com.docker.swarm.service.name=$1"; }
 
 # Print the container, writability, name and real path of each mount of a running container, separated by tabs.
 list_mounts() {
@@ -71,6 +71,27 @@ list_mounts() {
             [[ $name == /* ]] || path=$(docker volume inspect --format "$device" "$name")
             printf '%s\t%s\t%s\t%s\n' "$container" "$writable" "$name" "$(realpath -m -- "$path")"
         done
+}
+
+# data_path VOLUME_OR_PATH
+data_path() { if [[ $1 == /* ]]; then realpath -m "$1"; else realpath -m "$data_root/volumes/$1/_data"; fi; }
+
+# database_task SERVICE VOLUME_OR_PATH: print the container that keeps its data there.
+database_task() {
+    local task expected container path
+    task=$(tasks_of "$1") expected=$(data_path "$2")
+    list_mounts | while IFS=$'\t' read -r container _ _ path; do
+        if [[ $container == "$task" && $path == "$expected" ]]; then echo "$task"; fi
+    done | uniq | grep . || fail "Exactly one task of $1 must run here, with its data in $expected."
+}
+
+# Succeed if the path is or holds a mount point, which a restore must not move away.
+has_mounts() {
+    local target found=1
+    findmnt --list --json --output=TARGET | jq -r '.filesystems[].target' | while read -r target; do
+        if is_within "$target" "$1"; then found=0; fi
+    done
+    return "$found"
 }
 
 ANONYMOUS='^[0-9a-f]{64}$'

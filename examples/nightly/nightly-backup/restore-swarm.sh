@@ -1,5 +1,5 @@
 #!/bin/bash
-# Bring back whatever the swarm has lost: data, nodes, and the swarm state if no manager has it.
+# Bring back the nodes that are outside the swarm, with their missing data, and the swarm state if no manager has it.
 # Run it where ssh reaches every node by its name, as root or with sudo.
 # Usage: restore-swarm.sh [--overwrite] [--before=TIME]
 #   --overwrite     also take the data that still exists back to the backup, on every node
@@ -21,10 +21,10 @@ swarm() { on "$manager" docker "$@"; }
 describe() { swarm node inspect --format "$2" "$1"; }
 id_of() { on "$1" docker info --format '{{.Swarm.NodeID}}'; }
 
-# everywhere STAGE: run it on all nodes at once, and fail if it fails on any.
-everywhere() {
+# run_stage STAGE NODE...: run it on those nodes at once, and fail if it fails on any.
+run_stage() {
     local node job jobs=() status=0
-    for node in "${nodes[@]}"; do
+    for node in "${@:2}"; do
         restore_on "$node" "$1" &
         jobs+=($!)
     done
@@ -61,7 +61,7 @@ old_entries() {
 
 has() { [[ $(describe "$1" "{{if $2}}yes{{else}}no{{end}}") == yes ]]; }
 
-# The node stays paused until all have joined, so that the first one does not get every task.
+# The node stays paused until `take_over`, because constraints depend on its labels.
 join() {
     local node=$1 role=worker old token address
     if matches "$node" "${MANAGER_NODES[@]}"; then role=manager; fi
@@ -125,12 +125,13 @@ for argument; do
 done
 
 survey
-if ! { everywhere fetch && { [[ $manager ]] || restore_on "$STATE_NODE" fetch-state; }; }; then
-    everywhere discard
+if matches --overwrite "${options[@]}"; then targets=("${nodes[@]}"); else targets=("${outside[@]}"); fi
+if ! { run_stage fetch "${targets[@]}" && { [[ $manager ]] || restore_on "$STATE_NODE" fetch-state; }; }; then
+    run_stage discard "${targets[@]}"
     fail "The backup could not be downloaded. No data was replaced."
 fi
 # Files come first, so that no task starts without them.
-everywhere apply
+run_stage apply "${targets[@]}"
 restored=
 if [[ ! $manager ]]; then
     restore_on "$STATE_NODE" apply-state
@@ -141,5 +142,5 @@ for node in "${outside[@]}"; do
 done
 if [[ $restored ]]; then hand_over_leadership; fi
 for node in "${nodes[@]}"; do take_over "$node"; done
-everywhere load
+run_stage load "${nodes[@]}"
 say "The restore is complete. Check \`docker service ls\`."

@@ -11,7 +11,6 @@ source "$(dirname "$(realpath "$0")")/common.sh"
 
 # Without a lock, a full or read-only repository restores too.
 restic() { command restic --no-lock "$@" < /dev/null; }
-volume_path() { realpath -m "$data_root/volumes/$1/_data"; }
 
 # choose TAG: set `snapshot` to the newest complete snapshot, and `saved_paths` to its paths as JSON.
 choose() {
@@ -39,7 +38,7 @@ download() {
     free=$(df --output=avail --block-size=1 "$2" | tail -1)
     ((size + size / 10 < free)) || fail "$2 has no room for $(numfmt --to=si "$size")B."
     pattern=$(basename "$1" | sed 's/[][*?\\]/\\&/g')
-    restic restore --quiet --sparse "$snapshot:$(dirname "$1")" --include="/$pattern" --target="$2"
+    restic restore --quiet --sparse "$snapshot:$(dirname "$1")" --include="/$pattern" --target="$2" > /dev/null
     [[ -e $2/${1##*/} ]] || fail "restic did not restore $1."
 }
 
@@ -51,7 +50,7 @@ may_replace() {
 
 # stage PATH: create the directory for its replacement, on the same file system.
 stage() {
-    if mountpoint --quiet "$1"; then fail "$1 is a mount point. Restore the paths in it, or the one that it mounts."; fi
+    if has_mounts "$1"; then fail "$1 is or holds a mount point. Restore the paths below that one by one."; fi
     if [[ $1 =~ ^"$data_root"/volumes/([^/]+)/_data$ ]]; then docker volume create "${BASH_REMATCH[1]}" > /dev/null; fi
     echo "$1" >> "$plan/paths"
     rm -rf "$1.restoring"
@@ -68,14 +67,16 @@ fetch_path() {
 
 # A dump is loaded into a new server on an empty volume. That also works if the old server no longer starts.
 fetch_database() {
-    local service=$1 path device size
-    device=$(docker volume inspect --format '{{index .Options "device"}}' "$2" 2> /dev/null) || device=
-    path=$(realpath -m "${device:-$(volume_path "$2")}")
+    local service=$1 path size
+    path=$(data_path "$2")
+    if is_within "$path" "${fetched[@]}"; then fail "PATHS included $path. Restore its parts one by one."; fi
     may_replace "$path" || return 0
     choose "database:$service"
     size=$(size_of /dump)
     download /dump "$plan" "$size"
     mv "$plan/dump" "$plan/dumps/$service"
+    # Docker creates a missing volume, but not the source of a bind mount.
+    if [[ $2 == /* ]]; then mkdir -p "$path"; fi
     [[ -e $path ]] || return 0
     stage "$path"
     mkdir "$path.restoring/${path##*/}"
@@ -84,7 +85,7 @@ fetch_database() {
 }
 
 fetch_node() {
-    local path service volume fetched=("$here")
+    local path service volume
     choose files
     jq -r 'sort[]' <<< "$saved_paths" | while read -r path; do
         if is_within "$path" "${fetched[@]}"; then continue; fi
@@ -157,12 +158,14 @@ wait_for_task() {
 in_database() { docker exec --interactive "$(tasks_of "$1")" sh -c "$(< "$here/$2.sh")" sh "$3"; }
 
 load_database() {
-    local service=$1 engine=$2 firewall rule=(INPUT ! -i lo -p tcp -j REJECT --reject-with tcp-reset)
+    local service=$1 engine=$3 task firewall rule=(INPUT ! -i lo -p tcp -j REJECT --reject-with tcp-reset)
     [[ -e $work/unloaded/$service ]] || return 0
     wait_for_task "$service"
     wait_for in_database "$service" "$engine" ready < /dev/null
+    # Only that volume was emptied. A server with its data elsewhere must not be overwritten.
+    task=$(database_task "$service" "$2")
     # Keep clients away from a half-loaded database. The rule exists only in this container's network.
-    firewall=(nsenter --net="$(docker inspect -f '{{.NetworkSettings.SandboxKey}}' "$(tasks_of "$service")")" iptables -w)
+    firewall=(nsenter --net="$(docker inspect -f '{{.NetworkSettings.SandboxKey}}' "$task")" iptables -w)
     if [[ ${firewall[1]} == */default ]]; then
         say "$service uses the host's network, so its clients are not kept out."
         firewall=(true)
@@ -179,7 +182,7 @@ fetch_state() {
     local address
     choose state
     rm -rf "$work/fetched-state"
-    restic restore --quiet --sparse "$snapshot" --target="$work/fetched-state"
+    restic restore --quiet --sparse "$snapshot" --target="$work/fetched-state" > /dev/null
     # A forced cluster keeps its old address. On another one, the next manager to join would cost it its quorum.
     address=$(sed 's/:[0-9]*$//; s/[][]//g' "$work/fetched-state/address")
     [[ $(ip -oneline address show to "$address") ]] || fail "Give this machine its old address, $address."
@@ -199,10 +202,15 @@ apply_state() {
 }
 
 restore_path() {
+    local saved
     may_replace "$1"
     choose files
+    # A snapshot also has the parents of what was saved, but without their other contents.
+    jq -r '.[]' <<< "$saved_paths" | mapfile -t saved
+    is_within "$1" "${saved[@]}" || fail "$1 is not in that snapshot. Choose an older one with --before."
     fetch fetch_path "$1"
     apply
+    say "The restore is complete."
 }
 
 restore_database() {
@@ -212,10 +220,10 @@ restore_database() {
     fetch fetch_database "$1" "$volume"
     [[ -e $plan/dumps/$1 ]] || exit 1
     apply
-    load_database "$1" "$engine"
+    load_database "$1" "$volume" "$engine"
 }
 
-plan=$work/plan overwrite='' before='' words=()
+plan=$work/plan overwrite='' before='' words=() fetched=("$here")
 for argument; do
     case $argument in
     --overwrite) overwrite=yes ;;
@@ -228,14 +236,14 @@ done
 set -- "${words[@]}"
 open_node
 case $#:${1:-} in
-2:volume) restore_path "$(volume_path "$2")" ;;
+2:volume) restore_path "$(data_path "$2")" ;;
 2:path) restore_path "$(realpath -m "$2")" ;;
 2:database) restore_database "$2" ;;
 1:fetch) fetch fetch_node ;;
 1:fetch-state) fetch_state ;;
 1:apply) apply ;;
 1:apply-state) apply_state ;;
-1:load) for_this_node "${DATABASES[@]}" | while read -r service _ engine; do load_database "$service" "$engine"; done ;;
+1:load) for_this_node "${DATABASES[@]}" | while read -ra fields; do load_database "${fields[@]}"; done ;;
 1:discard) discard ;;
 *) usage >&2; exit 2 ;;
 esac

@@ -43,6 +43,7 @@ case $call in
 'dockerd --help') echo --validate ;;
 'systemctl show'*) cat drop-in ;;
 'systemctl try-restart'*) scripts/copy-state.sh ;;
+findmnt*) jq -Rn '{filesystems: [{target: inputs}]}' mounts ;;
 curl*) cat containers ;;
 'restic backup'*) echo '{"snapshot_id": "new"}' ;;
 restic*snapshots*) cat snapshots ;;
@@ -63,16 +64,19 @@ class Node:
         self.directory = directory
         shutil.copytree(ROOT / "examples/nightly/nightly-backup", directory / "scripts")
         (directory / "bin").mkdir()
-        for program in ("docker", "dockerd", "systemctl", "restic", "curl", "ssh", "nsenter"):
+        for program in ("docker", "dockerd", "systemctl", "restic", "curl", "ssh", "nsenter", "findmnt"):
             (directory / "bin" / program).write_text(STAND_IN, encoding="utf-8")
             (directory / "bin" / program).chmod(0o755)
         for path in ("swarm", "volumes/uploads/_data", "volumes/rows/_data"):
             (directory / "docker" / path).mkdir(parents=True)
             (directory / "docker" / path / "file").write_text("live\n", encoding="utf-8")
         self.managers = [manager(number, address) for number in (1, 2, 3)]
-        snapshots = [{"id": f"day{day}", "time": f"2026-03-0{day}T02:30:00.5+01:00", "paths": []} for day in (1, 2)]
+        paths = [f"{directory}/docker/volumes/uploads/_data"]
+        database = {"Id": "abc", "Mounts": [{"Name": "rows", "RW": True}]}
+        snapshots = [{"id": f"day{day}", "time": f"2026-03-0{day}T02:30:00.5+01:00", "paths": paths} for day in (1, 2)]
         self.set(name="manager3", membership="active", swarm=swarm(), settings=SETTINGS, snapshots=snapshots)
-        self.set(names="", tasks="abc\n", containers=[], failing="", size=1, **{"drop-in": "copy-state.sh"})
+        self.set(mounts="/", names="")
+        self.set(tasks="abc\n", containers=[database], failing="", size=1, **{"drop-in": "copy-state.sh"})
 
     def set(self, **files):
         for name, value in files.items():
@@ -243,7 +247,7 @@ def test_damaged_repository_is_not_pruned(node):
     [(True, "", 1), (False, "", 0), (True, "EXCLUDE=('*/bin')", 0), (True, 'PATHS=("worker1 $FAKE/bin")', 0)],
 )
 def test_writable_bind_mount_must_be_saved_or_excluded(node, writable, setting, status):
-    mounts = [{"Type": "bind", "Source": f"{node.directory}/bin", "RW": writable}]
+    mounts = [{"Type": "bind", "Source": f"{node.directory}/bin", "RW": writable}, {"Name": "rows", "RW": True}]
     node.set(name="worker1", containers=[{"Id": "abc", "Mounts": mounts}], settings=SETTINGS + setting)
     assert node.run("backup.sh") == status, node.output
 
@@ -288,6 +292,32 @@ def test_half_loaded_database_is_neither_served_nor_backed_up(node):
     assert node.run("restore.sh", "load") == 0
     assert "-D INPUT" in node.calls
     assert node.run("backup.sh") == 0
+
+
+def test_parent_of_a_saved_path_is_not_replaced(node):
+    assert node.run("restore.sh", "--overwrite", "path", f"{node.directory}/docker/volumes") == 1
+    assert "not in that snapshot" in node.output
+
+
+def test_mount_point_is_not_moved_away_and_the_backup_says_so(node):
+    node.set(name="worker1", mounts=f"{node.directory}/docker/volumes/uploads/_data/share")
+    for command in (["backup.sh"], ["restore.sh", "--overwrite", "volume", "uploads"]):
+        assert node.run(*command) == 1
+        assert "mount point" in node.output
+    assert node.contents("uploads") == ["live"]
+
+
+def test_dump_is_not_loaded_over_data_in_another_volume(node):
+    node.set(name="worker1", settings=SETTINGS.replace("rows", "misspelt"))
+    assert node.run("restore.sh", "database", "db") == 1
+    assert "with its data in" in node.output
+    assert "nsenter" not in node.calls
+
+
+def test_swarm_restore_leaves_the_data_of_members_alone(node):
+    node.set(survey="".join(f"{name} active true\n" for name in ("manager1", "manager2", "manager3", "worker1")))
+    assert node.run("restore-swarm.sh") == 0, node.output
+    assert "apply" not in node.calls
 
 
 def test_live_swarm_state_is_never_replaced(node):

@@ -86,6 +86,20 @@ autolock() {
     ssh -n manager1 docker swarm update --autolock=false
 }
 
+# rejoins NODE...: these nodes lose their state and files. The worker keeps the rows that are newer than the backup.
+rejoins() {
+    local node rows
+    rows=$(sql "INSERT INTO orders (item) VALUES ('newer'); TABLE orders")
+    for node; do ssh -n "$node" "docker swarm leave --force && rm -rf $uploads/*" & done
+    wait
+    /opt/procedure/nightly-backup/restore-swarm.sh
+    wait_for_managers
+    until [[ $(curl -s manager2:8080/day-1) == manager2 && $(sql 'TABLE orders') == "$rows" ]]; do sleep 2; done
+    show manager3 $backup
+}
+one_manager_lost() { rejoins manager2; }
+all_managers_lost() { rejoins manager1 manager2 manager3; }
+
 for name; do
     echo "== $name"
     "$name"
