@@ -14,6 +14,7 @@ ssh_options=(-n -o BatchMode=yes -o ConnectTimeout=10 -o ControlMaster=auto -o C
 
 on() {
     local command=("${@:2}")
+    # shellcheck disable=SC2029
     ssh "${ssh_options[@]}" "$1" "\$([ \$(id -u) = 0 ] || echo sudo -n) ${command[*]@Q}"
 }
 restore_on() { on "$1" /opt/nightly-backup/restore.sh "${options[@]}" "$2"; }

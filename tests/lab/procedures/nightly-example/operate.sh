@@ -90,7 +90,7 @@ autolock() {
 rejoins() {
     local node rows
     rows=$(sql "INSERT INTO orders (item) VALUES ('newer'); TABLE orders")
-    for node; do ssh -n "$node" "docker swarm leave --force && rm -rf $uploads/*" & done
+    for node; do ssh -n "$node" "docker swarm leave --force && find $uploads -mindepth 1 -delete" & done
     wait
     /opt/procedure/nightly-backup/restore-swarm.sh
     wait_for_managers
