@@ -1,0 +1,50 @@
+"""examples/nightly passes its own drill, and its refusals and partial restores work on a real swarm."""
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from product.checkout import BIN, PROVIDER, ROOT
+from swarmdrill._internal.base.documents.yaml_file import read_yaml
+
+pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
+EXAMPLE = ROOT / "examples" / "nightly"
+OPERATE = Path(__file__).with_name("nightly-example") / "operate.sh"
+RESTORES = "one_volume one_database one_manager_lost all_managers_lost"
+GUARDS = "bad_dumps killed_during_the_restart task_on_the_follower manager_down autolock"
+
+
+def assert_restores(command, reports):
+    result = subprocess.run([*command, f"--reports-dir={reports}"], capture_output=True, text=True, check=False)
+    output = result.stdout + result.stderr
+    assert result.returncode == 0, output
+    assert "faults not checked" not in output
+    assert json.loads((reports / "certificate.json").read_bytes())["verdict"] == "restores"
+
+
+@pytest.mark.parametrize(
+    "option", ["--disaster=volumes-lost", "--disaster=worker-lost", "--disaster=everything-lost", "--fault=all"]
+)
+def test_nightly_example_passes(option, tmp_path):
+    assert_restores([EXAMPLE / "certify", option], tmp_path / "reports")
+
+
+def test_nightly_example_refuses_and_restores_parts(tmp_path):
+    subprocess.run([EXAMPLE / "certify", "--check"], check=True)  # builds the images
+    project = shutil.copytree(EXAMPLE, tmp_path / "nightly")
+    shutil.copy(OPERATE, project)
+    drill = read_yaml(project / "drill.yaml").data
+    drill["carry"].append(OPERATE.name)
+    # As seeds, the cases run on the deployed stack, and end before the drill's own backups.
+    drill["data"]["seed"] += [
+        {"run": "echo $NODE > /var/lib/docker/volumes/app_uploads/_data/day-1", "on": "manager2"},
+        {"run": "systemctl start nightly-backup", "on": "all"},
+        {"run": f"./operate.sh {RESTORES} {GUARDS}", "on": "client", "timeout": "20m"},
+    ]
+    (project / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")
+    command = [BIN / "swarmdrill", "certify", project / "drill.yaml", "--disaster=volumes-lost"]
+    assert_restores(command, tmp_path / "reports")
