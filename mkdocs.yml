@@ -76,6 +76,7 @@ nav:
       - tutorial.md
       - limits.md
   - Back up and recover:
+      - nightly-backup.md
       - production-backup.md
       - procedures.md
       - cold-backup.md
