@@ -122,6 +122,12 @@ def test_summary_warns_of_a_lost_quorum_only_with_several_managers(
     assert "quorum-lost-in-backup" in summary.json_text
 
 
+def test_restored_volume_with_changing_files_is_not_called_unchecked(make_certificate: MakeCertificate) -> None:
+    outcome = replace(COLD_BACKUP, not_checked=[NotChecked("volume app_uploads", "3 files keep changing")])
+    text = format_certificate(make_certificate(outcome), REPORTS, "en")
+    assert "not checked: the changing files in volume app_uploads" in text
+
+
 def test_pass_names_a_fault_that_was_not_checked(make_certificate: MakeCertificate) -> None:
     # The trial of this injected fault has no check results.
     report = FaultReport(DrillVerdict.RESTORES, DISASTER, [TrialResult(Fault.BACKUP_DAMAGED, {})])

@@ -83,6 +83,12 @@ def drill(fake_time, tmp_path):
         yield Drill(project)
 
 
+def test_ignored_lack_of_a_terminal_explains_lost_data(drill):
+    drill.project.handlers.reply("interactive", "the input device is not a TTY")
+    with pytest.raises(UsageProblem, match="tty: true"):
+        drill.run(restore=[{"run": "interactive"}])
+
+
 @pytest.mark.parametrize(
     ("flaw", "expected"),
     [

@@ -13,7 +13,6 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Done
@@ -79,12 +78,13 @@ class IntervalShortener:
             while not finished.wait(_POLL_SECONDS):
                 self.poll(cluster, during_step=True)
 
-        with in_background(poll_until_finished) as poller:
-            try:
-                yield
-            finally:
-                finished.set()
-        poller.result()
+        thread = threading.Thread(target=poll_until_finished, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            finished.set()
+        thread.join()
 
     def _shorten(self, cluster: Cluster, container: Document, *, during_step: bool) -> None:
         check = container["Config"].get("Healthcheck") or {}  # the image's settings, overridden by the service's

@@ -85,6 +85,23 @@ def test_failed_step_fails_and_ends_the_restore(verify):
     assert USERS_FILE not in verify.daemon.files
 
 
+def test_volume_that_only_a_query_reads_counts_as_checked(verify):
+    assert verify.run(data={"queries": [USERS_QUERY | {"min": 100}]}) == [0]
+    assert "does not list it" not in json.dumps(verify.report)
+
+
+@pytest.mark.parametrize(("ids", "asks"), [("same", True), ("any", False)])
+def test_only_a_restored_swarm_state_needs_addresses(verify, ids, asks):
+    verify.run(lab={}, restore=[FAIL], judge={"ids": ids})
+    assert ("lab.nodes" in json.dumps(verify.report)) is asks
+
+
+def test_ignored_lack_of_a_terminal_is_no_failure_of_the_backup(verify, capsys):
+    verify.project.handlers.reply("interactive", "the input device is not a TTY")
+    assert verify.run(restore=[{"run": "interactive"}, FAIL]) == [2]
+    assert "tty: true" in capsys.readouterr().err
+
+
 def test_failed_last_step_fails_although_the_swarm_is_restored(verify):
     assert verify.run(restore=[*RESTORE, FAIL]) == [1, "step-failed"]
 
