@@ -196,7 +196,17 @@ class TestProfile:
         containers = ["catalogue", "examples"]
         containers += ["fresh-proof", "fresh-programs", "fresh-debian-13", "fresh-no-terminal"]
         containers += ["fresh-wheel", "fresh-hosts", "stock-host"]
-        containers += ["hosts", "lab", "browser", "procedures", "shop", "upgrades", "challenges", "unit"]
+        containers += [
+            "hosts",
+            "lab",
+            "browser",
+            "procedures",
+            "shop",
+            "nightly-backup",
+            "upgrades",
+            "challenges",
+            "unit",
+        ]
         assert list(profile.steps()) == [
             *containers,
             "vm-answers",
