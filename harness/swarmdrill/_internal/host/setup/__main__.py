@@ -25,7 +25,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return TOO_OLD_EXIT_CODE
     parser = argparse.ArgumentParser(prog="python3 -m swarmdrill._internal.host.setup", description=__doc__)
     parser.add_argument("--check", action="store_true", help="change nothing; exit 1 when something is missing")
-    parser.add_argument("--no-engine", action="store_true", help="install everything but start nothing, for an image")
     parser.add_argument("--can-serve", action="store_true", help="change nothing; exit 2 if setup cannot work here")
     options = parser.parse_args(arguments)
     from swarmdrill._internal.base.output import tolerate_any_encoding
@@ -48,11 +47,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print("make setup:", localized(message_from_error(problem)), file=sys.stderr)
         return ExitStatus.BAD_REQUEST
     action = check if options.check else set_up
-    if options.no_engine:
-        from swarmdrill._internal.host.setup import requirements
-
-        required = requirements.list_requirements(settings.provider, settings.docker_host)
-        return action(settings.provider, settings.docker_host, requirements.select_for_image(required))
     return action(settings.provider, settings.docker_host)
 
 

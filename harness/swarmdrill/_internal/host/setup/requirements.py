@@ -48,7 +48,6 @@ class Requirement:
         unavailable_reason: returns why this host can never meet it; empty if it can.
         upstream: the page that explains how to install it, on systems that do not package `minimum_version`.
         root_changes: returns what `custom_installer` will do as root.
-        is_runtime: it is a state of the running system, so it cannot be installed into an image.
     """
 
     name: str
@@ -63,7 +62,6 @@ class Requirement:
     unavailable_reason: Callable[[], Message] = lambda: NO_MESSAGE
     upstream: str = ""
     root_changes: Callable[[], Sequence[RootChange]] = tuple
-    is_runtime: bool = False
 
 
 def _check_python() -> ToolStatus:
@@ -231,7 +229,6 @@ def _module_requirement(name: str, purpose: Message, *, optional: bool = False) 
         optional=optional,
         unavailable_reason=kernel.module_support_problem,
         root_changes=lambda: [change],
-        is_runtime=True,
     )
 
 
@@ -256,7 +253,6 @@ def _docker_requirements(docker_host: str) -> tuple[Requirement, ...]:
             custom_installer=setup_engine.raise_inotify_limit,
             optional=True,
             root_changes=lambda: [setup_engine.inotify_change()],
-            is_runtime=True,
         ),
         Requirement(
             "Docker Engine",
@@ -264,7 +260,6 @@ def _docker_requirements(docker_host: str) -> tuple[Requirement, ...]:
             lambda: engine.check_engine_version(this_host(docker_host)),
             custom_installer=lambda: setup_engine.start(this_host(docker_host)),
             root_changes=lambda: setup_engine.list_root_changes(this_host(docker_host)),
-            is_runtime=True,
         ),
     )
 
@@ -307,7 +302,6 @@ def _libvirt_requirements() -> tuple[Requirement, ...]:
             message("connects virtual machines"),
             libvirt.check_tun_device,
             custom_installer=_raise_missing_tun,  # setup cannot create it, so this only tells the user
-            is_runtime=True,
         ),
         Requirement(
             "libvirt",
@@ -315,7 +309,6 @@ def _libvirt_requirements() -> tuple[Requirement, ...]:
             libvirt.check_libvirt,
             custom_installer=start_libvirt,
             root_changes=list_libvirt_changes,
-            is_runtime=True,
         ),
     )
 
@@ -367,11 +360,6 @@ def list_requirements(provider: str, docker_host: str = AUTO) -> tuple[Requireme
     for_checkout = (replace(_BUBBLEWRAP, optional=True),) if locations.CHECKOUT else ()
     for_provider = list_for_provider(docker_host) if list_for_provider else ()
     return (*common, *for_checkout, *for_provider)
-
-
-def select_for_image(required: Sequence[Requirement]) -> list[Requirement]:
-    """Return the requirements that an image can hold. None is optional, so that an incomplete image fails to build."""
-    return [replace(each, optional=False) for each in required if not each.is_runtime]
 
 
 def check_requirements(required: Sequence[Requirement]) -> Mapping[str, ToolStatus]:
