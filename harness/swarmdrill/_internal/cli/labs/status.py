@@ -60,7 +60,8 @@ def _print_lab_status(lab: Lab, clock: Clock) -> ExitStatus:
         return ExitStatus.LAB_BROKE
     for manager, view in views.items():
         if view is None:
-            print(f"  {localized(message('{machine} is down or cannot be reached by ssh', machine=manager))}")
+            note = message("{machine} is down or cannot be reached by ssh", machine=manager)
+            print(f"  {localized(note)}")
             continue
         print(f"  {localized(view.describe())}")
         for node in view.nodes:
