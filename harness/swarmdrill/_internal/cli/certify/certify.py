@@ -214,9 +214,7 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
         return status
     inputs.require_unchanged()  # the certificate must name the files that were tested
-    in_labs = dict.fromkeys(
-        quoted(line) for each in job.results if isinstance(each, DrillOutcome) for line in each.substitutions
-    )
+    in_labs = dict.fromkeys(quoted(line) for each in job.results for line in each.substitutions)
     certificate = build_certificate(
         drill,
         inputs.signed_digests,

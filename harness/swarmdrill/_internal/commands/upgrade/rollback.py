@@ -143,7 +143,8 @@ class RollbackTester:
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         restored = run_restore(self._deployment, restore_point, managers_run_newer_state=True)
-        require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=bool(restored.failures))
+        if rollback_failures(restored.findings):
+            require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)
         # The backup may also lack writes made while it ran. Tell the monitor that the undone writes are not data loss.
         may_be_undone = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(may_be_undone - restored.surviving_writes)

@@ -119,8 +119,8 @@ class IntervalShortener:
 
 def _list_starting_containers(machine: Machine) -> list[str]:
     containers = machine.engine.listed(CONTAINERS.full_documents, why=_WHY).documents()
-    tasks = (each for each in containers if _SERVICE_LABEL in (each["Labels"] or {}))
-    return [each["Id"] for each in tasks if "health: starting" in each.get("Status", "")]
+    starting = (each for each in containers if "health: starting" in each.get("Status", ""))
+    return [each["Id"] for each in starting if _SERVICE_LABEL in (each["Labels"] or {})]
 
 
 def _inspect(machine: Machine, container_id: str) -> Document:
