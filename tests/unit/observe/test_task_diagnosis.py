@@ -1,5 +1,6 @@
 """The state and last output of a failing task, from the engine's documents to the text of the finding."""
 
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,7 @@ from swarmdrill._internal.commands.verify.drill.privacy import Concealer
 from swarmdrill._internal.judge.checks import check_services
 from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.judge.observation import Baseline, Observation, Service, TaskRun
+from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.observe.task_diagnosis import diagnose
 from swarmdrill._internal.pipeline.execution.task_output import select_task_output
 
@@ -19,7 +21,9 @@ LOG = "2026-01-01T00:00:02Z FATAL: hunter2 was refused\n2026-01-01T00:00:01Z sta
 
 
 def diagnosed(read_log=lambda *_, **__: LOG, output_filter=select_task_output, **state):
-    machine = SimpleNamespace(name="worker1", shell=SimpleNamespace(quietly=read_log))
+    machine = SimpleNamespace(
+        name="worker1", engine=Engine(SimpleNamespace(name="worker1", quietly=read_log), Path(), "docker")
+    )
     state = {"Status": "exited", "ExitCode": 1} | state
     return diagnose(machine, {"Id": "c1", "Config": {"Env": ["DB_PASSWORD=hunter2"]}, "State": state}, output_filter)
 

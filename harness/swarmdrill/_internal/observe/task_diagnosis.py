@@ -8,7 +8,6 @@ from dataclasses import replace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.lab.swarm.api.lists import Document
-from swarmdrill._internal.lab.swarm.engine import SOCKET
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 # Takes a task's output and its environment, and returns the redacted lines that a report may show.
@@ -59,8 +58,5 @@ def _failed_health_check(state: Document) -> Document:
 def _read_log(machine: Machine, container_id: str) -> str:
     """Return the end of a container's log; empty if it is gone, or its log driver cannot read."""
     with suppress(LabBroken):  # the log only explains a failure, so it must not change the verdict
-        command = f"docker --host=unix://{SOCKET} logs --timestamps --tail={_LOG_LINES} {container_id} 2>&1"
-        # The client writes the two streams separately, so only their timestamps give the order.
-        entries = [line.partition(" ") for line in machine.shell.quietly(command, timeout=_LOG_SECONDS).split("\n")]
-        return "\n".join(text for _, _, text in sorted(entries, key=lambda entry: entry[0]))
+        return machine.engine.read_container_log(container_id, _LOG_LINES, timeout=_LOG_SECONDS)
     return ""

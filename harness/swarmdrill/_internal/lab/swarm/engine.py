@@ -219,6 +219,13 @@ class Engine:
                 break
         return reply
 
+    def read_container_log(self, container_id: str, lines: int, *, timeout: float = CALL_SECONDS) -> str:
+        """Return a container's last lines of output, without recording them. Raises LabBroken."""
+        command = f"docker --host=unix://{SOCKET} logs --timestamps --tail={lines} {shlex.quote(container_id)} 2>&1"
+        # The client writes the two streams separately, so only their timestamps give the order.
+        entries = [line.partition(" ") for line in self._shell.quietly(command, timeout=timeout).split("\n")]
+        return "\n".join(text for _, _, text in sorted(entries, key=lambda entry: entry[0]))
+
     def type_often(
         self, count: int, line: str, *, why: Message = NO_MESSAGE, timeout: float = SHELL_CALL_SECONDS
     ) -> Reply:
