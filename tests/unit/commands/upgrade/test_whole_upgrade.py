@@ -88,6 +88,7 @@ def test_healthy_upgrade_is_a_go(upgrade):
     assert {call["problem"] for call in calls} == {""}
     assert {"deploy", "join", "promote", "leave"} <= {call["name"] for call in calls}
     assert upgrade.report["compared"]
+    assert all(upgrade.report["engines"][each].endswith(", containerd 1.0, runc 1.0") for each in (OLD, NEW))
     assert upgrade.rollbacks == [("engines", 3, True), ("backup", 3, True)]
     assert upgrade.report["way_back"][0]["read"] is True
 

@@ -164,7 +164,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         issued=datetime.now(UTC).replace(microsecond=0),
         swarmdrill=swarmdrill.__version__,
         versions=list(request.versions),
-        engines=dict(metadata.engines),
+        engines={name: _describe_engine(source, notes.runtimes.get(name)) for name, source in metadata.engines.items()},
         order=request.order,
         seed=request.seed,
         moves=format_moves(request.moves),
@@ -195,6 +195,10 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         assumptions=[*notes.assumptions, *describe_image_assumptions(notes.missing_images)],
         missing_images=notes.missing_images,
     )
+
+
+def _describe_engine(source: str, runtimes: str | None) -> str:
+    return f"{source}, {runtimes}" if runtimes else source
 
 
 def _format_version_change(earlier: str, later: str) -> str:

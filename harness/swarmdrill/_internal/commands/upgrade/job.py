@@ -71,6 +71,7 @@ class UpgradeNotes:
     checkpoints: list[Checkpoint] = field(default_factory=list)
     assumptions: list[Message] = field(default_factory=list)  # besides those about `missing_images`
     step_failures: dict[int, Sequence[Reason]] = field(default_factory=dict)  # the failed checks, by step number
+    runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
 
 
 @dataclass

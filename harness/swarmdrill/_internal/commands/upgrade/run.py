@@ -61,10 +61,16 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     images = ImageTracker(context, notes.missing_images, image_archives)
     engine_by_node = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])  # the original
     installer = DockerInstaller(
-        context, engine_by_node, cluster.daemon_json, workarounds=notes.docker_failures, image_tracker=images
+        context,
+        engine_by_node,
+        cluster.daemon_json,
+        workarounds=notes.docker_failures,
+        image_tracker=images,
+        runtimes=notes.runtimes,
     )
     try:
         # Prepare: deploy the workload, record its baseline, and take the backup that a rollback restores.
+        installer.record_runtimes(cluster.machines[0])
         _fetch_engines(installer, request.versions)
         with _attributing_early_timeouts(cluster):
             deployment = _deploy(installer, results)

@@ -234,6 +234,7 @@ def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield from (f"  {localized(line)}" for line in not_checked_lines(outcome.not_checked))
     yield message("  not covered:")
     yield from (f"    {localized(each)}" for each in outcome.not_covered)
+    yield from (f"  Docker {name}: {source}" for name, source in outcome.engines.items())
     yield verdict_line(outcome)
     yield from (f"  {localized(each)}" for each in outcome.reasons)
     if outcome.point_of_no_return is not None:
