@@ -94,7 +94,8 @@ class Steps:
     def _add_backup(self, backup: BackupService) -> None:
         commands = backup.settings.tool.commands if backup.settings else Commands()
         name = backup.service.name
-        step: Step = {"name": "back up", "service": name}
+        # A tool may retry an unavailable destination for a long time. Ending it early could leave its lock behind.
+        step: Step = {"name": "back up", "service": name, "timeout": "1h"}
         if not backup.is_on_demand:  # otherwise the step starts the service, as its scheduler would
             step["run"] = _script(commands.prelude, commands.backup) if commands.backup else None
         self.backup.append(step)
