@@ -252,7 +252,7 @@ def test_look_alikes_are_no_backup(init):
 
 
 def test_labels_for_a_backup_in_another_stack_are_named(init):
-    assert "The labels of app_web ask" in init(web=WEB | {"labels": {"backupbot.backup": "true"}})
+    assert init(web=WEB | {"labels": {"backupbot.backup": "true"}}).startswith("The labels of app_web ask")
 
 
 def test_an_existing_draft_is_not_changed(init):

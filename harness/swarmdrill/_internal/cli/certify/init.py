@@ -81,11 +81,13 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         print(*map(localized, service_lines), sep="\n", end="\n\n")
         lines.append(message("Plain `swarmdrill certify` tests that cold backup, and says nothing about your own."))
     else:
-        lines += describe_backup_labels(draft) if procedure.files else ()
+        lines = [*(describe_backup_labels(draft) if procedure.files else ()), *lines]
         lines.append(message("Next, run `swarmdrill certify`. Without your images, add --stand-in."))
     print(*map(localized, lines), sep="\n")
     host = hosts.selected_host(settings)
     warnings = gaps.warn_of_uncovered_data(drill, draft.stacks, host, is_recommended=bool(procedure.files))
+    if service_lines:  # there are two backups, so say which one is meant
+        warnings = (message("{name}: {why}", name=DRILL_FILE, why=each) for each in warnings)
     output.print_warnings([*map(quoted, draft.problems), *warnings])
 
 
