@@ -189,7 +189,6 @@ def test_a_broken_configuration_leaves_the_restore_blank(init):
     [
         (WEB, RESTIC, True),
         (placed(WEB, "node.role==manager"), placed(RESTIC, "node.role==manager"), True),
-        (placed(WEB, "node.hostname==a"), placed(RESTIC, "node.hostname==b"), True),
         (placed(WEB, "node.hostname==a"), placed(RESTIC, "node.hostname == a"), False),
         (WEB, placed(RESTIC, "node.role==manager", mode="global"), True),
         (WEB, placed(RESTIC | {"volumes": ["/var/lib/docker/volumes:/data:ro"]}, mode="global"), False),
@@ -219,6 +218,75 @@ def test_an_unknown_backup_has_two_lines_to_fill_in(init, service, capsys):
     DRAFT.write_text(DRAFT.read_text().replace("# FILL IN", "command"))
     assert check_draft() == ExitStatus.GOOD
     assert drill().keep == ["app_vault"]
+
+
+@pytest.mark.parametrize(
+    ("web", "nightly", "is_apart"),
+    [
+        ("node.hostname==a", "node.hostname==b", True),
+        ("node.role!=manager", "node.role==manager", True),
+        ("node.hostname!=a", "node.hostname!=b", False),
+        ("node.hostname==A", "node.hostname==a", False),
+    ],
+)
+def test_a_volume_that_is_always_on_another_node_is_not_saved(init, web, nightly, is_apart):
+    output = init(web=placed(WEB, web), nightly=placed(RESTIC, nightly))
+    assert ("app_uploads: constraints keep app_nightly off" in output) == is_apart
+    assert ("It saves app_uploads." in output) != is_apart
+
+
+@pytest.mark.parametrize(
+    ("variables", "is_left_out"),
+    [
+        ("POSTGRES_DB=postgres", True),
+        ("POSTGRES_DB=postgres,orders", False),
+        ("POSTGRES_DB=postgres POSTGRES_CLUSTER=TRUE", False),
+        ("POSTGRES_DB_FILE=/run/secrets/name", False),
+        ("POSTGRES_DB=${DUMPED_NAME:?}", False),
+    ],
+)
+def test_a_database_that_no_dump_names_is_left_out(init, variables, is_left_out):
+    nightly = DUMPER | {"environment": ["POSTGRES_HOST=db", *variables.split()]}
+    output = init(db=DB | {"environment": ["POSTGRES_DB=orders"]}, nightly=nightly)
+    assert ("the database orders in app_db" in output) == is_left_out
+    assert ("It saves app_db." in output) != is_left_out
+
+
+@pytest.mark.parametrize(("volume", "is_unused"), [("rows", True), ("uploads", False)])
+def test_a_source_that_no_application_mounts_is_named(init, volume, is_unused):
+    output = init(web=WEB | {"volumes": [f"{volume}:/uploads"]}, nightly=OFFEN)
+    assert ("reads app_uploads, which no application" in output) == is_unused
+
+
+@pytest.mark.parametrize(("prefix", "is_pruned"), [("", True), ("week", True), ("daily-", False)])
+def test_pruning_of_a_shared_directory_is_named(init, prefix, is_pruned):
+    daily = OFFEN | {"environment": ["BACKUP_RETENTION_DAYS=7", f"BACKUP_PRUNING_PREFIX={prefix}"]}
+    weekly = OFFEN | {"environment": ["BACKUP_RETENTION_DAYS=90", "BACKUP_FILENAME=weekly-%F.tgz"]}
+    output = init(web=WEB, daily=daily, weekly=weekly)
+    assert ("app_daily also prunes the backups of app_weekly" in output) == is_pruned
+    assert "app_weekly also prunes" not in output
+
+
+@pytest.mark.parametrize(("path", "buckets"), [("files/", 1), ("rows", 2)])
+def test_services_share_a_lab_bucket_only_if_they_share_a_path(init, path, buckets):
+    def uploader(volume, *variables):
+        return OFFEN | {"volumes": [f"{volume}:/backup:ro"], "environment": ["AWS_S3_BUCKET_NAME=real", *variables]}
+
+    one = uploader("uploads", "AWS_S3_PATH=files", "BACKUP_RETENTION_DAYS=7")
+    output = init(web=WEB, db=DB, one=one, two=uploader("rows", f"AWS_S3_PATH={path}"))
+    assert len(drill().servers.s3.buckets) == buckets
+    assert ("also prunes" in output) == (buckets == 1)
+
+
+@pytest.mark.parametrize("vault", [{"driver_opts": {"type": "cifs", "device": "//192.0.2.1/x"}}, {}])
+def test_a_replaced_file_server_is_named(init, vault):
+    assert ("a local directory replaces app_vault" in init(db=DB, nightly=DUMPER, vault=vault)) == bool(vault)
+
+
+@pytest.mark.parametrize(("command", "is_backup"), [("shop backup", True), ("shop send-mail", False)])
+def test_a_backup_job_in_a_label_is_named(init, command, is_backup):
+    output = init(web=WEB | {"labels": {"ofelia.job-exec.nightly.command": command}})
+    assert ("app_web schedules a backup in its label ofelia.job-exec.nightly.command" in output) == is_backup
 
 
 def test_a_scheduled_job_is_started_and_needs_only_its_restore(init):

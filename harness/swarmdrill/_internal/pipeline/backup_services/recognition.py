@@ -78,11 +78,16 @@ def find_backup_services(services: Sequence[StackService]) -> list[BackupService
 
 def has_backup_labels(service: StackService) -> bool:
     """Return whether a service's labels ask some other service to back it up."""
-    return any(
-        (_BACKUP_LABEL.fullmatch(name) and value.lower() != "false")
-        or (_JOB_LABEL.fullmatch(name) and (BACKUP_WORD.search(f"{name} {value}") or DUMP_COMMAND.search(value)))
+    return any(_BACKUP_LABEL.fullmatch(name) and value.lower() != "false" for name, value in service.labels.items())
+
+
+def find_backup_job_labels(service: StackService) -> list[str]:
+    """Return the names of the labels that give a backup command to a scheduler, such as Ofelia."""
+    return [
+        name
         for name, value in service.labels.items()
-    )
+        if _JOB_LABEL.fullmatch(name) and (BACKUP_WORD.search(f"{name} {value}") or DUMP_COMMAND.search(value))
+    ]
 
 
 def read_commands(service: StackService) -> str:

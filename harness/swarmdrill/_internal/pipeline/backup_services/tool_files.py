@@ -27,9 +27,18 @@ class Remote(Setting):
     """A kind of remote destination. If `matches` has the group `directory`, the SFTP server gets that directory."""
 
     server: Literal["s3", "sftp"]
+    location: Setting = Setting()  # further settings that tell two destinations apart, such as a path in the bucket
     environment: dict[str, str] = {}  # directs the tool to the lab's server
     packages: tuple[str, ...] = ()  # what that server needs
     download: bool = False  # the tool can only upload, so the restore first fetches the files
+
+
+class Pruning(_Section):
+    """For a tool that deletes every old file with a prefix from its destination, whoever wrote it."""
+
+    days: Setting = Setting()
+    prefix: Setting = Setting()
+    file_name: Setting = Setting()  # of the archives that it writes
 
 
 class Commands(_Section):
@@ -55,6 +64,9 @@ class Tool(_Section):
     maintenance: Setting = Setting()  # if set, the service only prunes or checks
     sources: Setting = Setting()
     database_hosts: Setting = Setting()
+    database_names: Setting = Setting()  # separated by commas or spaces
+    all_databases: Setting = Setting()  # if set, the dump is not limited to those names
+    pruning: Pruning = Pruning()
     directory: Setting = Setting()  # the local destination
     endpoint: Setting = Setting()  # the address of a remote destination, which may be a service of the stack
     remotes: tuple[Remote, ...] = ()  # the first that matches a value applies

@@ -1,9 +1,10 @@
 """Work out which of the stacks' data each backup service saves, and what all of them leave out."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
+from itertools import product
 from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.base.messages import Message, message
@@ -14,8 +15,10 @@ from swarmdrill._internal.pipeline.backup_services.tool_settings import UNREADAB
 from swarmdrill._internal.pipeline.stacks import binds, placement
 from swarmdrill._internal.pipeline.stacks.stack_service import NodeMount, StackService
 
-_SWARM_STATE = PurePosixPath("/var/lib/docker/swarm")
+_DOCKER_ROOT = PurePosixPath("/var/lib/docker")
+_SWARM_STATE = _DOCKER_ROOT / "swarm"
 _DATABASE_WORD = re.compile("db|database|sql|pg|postg|maria|mongo|redis|dump")
+_CREATED_DATABASE = re.compile("POSTGRES_DB|(POSTGRESQL|MYSQL|MARIADB)_DATABASE")
 _CONFIGURATION = re.compile("/(etc/|usr/local/(etc|bin)|docker-entrypoint).*")
 
 
@@ -99,13 +102,55 @@ def find_unsaved(coverages: Sequence[Coverage], stores: Sequence[Store]) -> list
     return [each for each in stores if each not in copied and each.database not in dumped]
 
 
+def list_saved(coverage: Coverage) -> list[str]:
+    """Return the names of the stores and database servers that a backup can save."""
+    stores = [each.store for each in coverage.copies if not _is_out_of_reach(each.store, coverage.backup.service)]
+    servers = [each for each in coverage.databases if not _undumped_names(each, [coverage])]
+    names = [each.name for each in stores] + [each.name for each in (*servers, *coverage.hooked_databases)]
+    return list(dict.fromkeys(names))
+
+
+def describe_unused_sources(coverages: Sequence[Coverage]) -> Iterator[Message]:
+    for each in coverages:
+        unused = {copy.store.name for copy in each.copies if copy.store.mount.volume and not copy.store.users}
+        unused -= {mount.volume for other in coverages for mount in other.backup.service.mounts if not mount.read_only}
+        if unused:
+            yield message(
+                "{backup} reads {names:,}, which no application in these stacks mounts. Check the name: "
+                "Docker creates a missing volume, and its backup is empty.",
+                backup=each.backup.service.name,
+                names=sorted(unused),
+            )
+
+
+def are_kept_apart(one: StackService, other: StackService) -> bool:
+    """Return whether no node can satisfy the constraints of both services."""
+    for first, second in product(placement.constraints_of(one.model), placement.constraints_of(other.model)):
+        if first.key != second.key or first.key == "node.ip":  # different networks can hold the same address
+            continue
+        has_same_value = first.value.casefold() == second.value.casefold()
+        if {first.operator, second.operator} == ({"==", "!="} if has_same_value else {"=="}):
+            return True
+    return False
+
+
 def describe_gaps(coverages: Sequence[Coverage], stores: Sequence[Store]) -> Iterator[Message]:
     """Yield each thing that the backups leave out."""
     if unsaved := find_unsaved(coverages, stores):
         yield message("{names:,}: neither mounted as a source nor dumped", names=[each.name for each in unsaved])
+    for server in dict.fromkeys(server for each in coverages for server in each.databases):
+        for name in _undumped_names(server, coverages):
+            yield message("the database {name} in {server}: only others are dumped", name=name, server=server.name)
     for store in stores:
         copies = [(each.backup.service, copy) for each in coverages for copy in each.copies if copy.store is store]
         if not copies or any(store.database in each.databases for each in coverages):
+            continue
+        if all(_is_out_of_reach(store, backup) for backup, _ in copies):
+            yield message(
+                "{name}: constraints keep {backup} off the nodes that hold this data",
+                name=store.name,
+                backup=copies[0][0].name,
+            )
             continue
         if all(copy.path != store.mount.path for _, copy in copies):
             parts = [str(copy.path.relative_to(store.mount.path)) for _, copy in copies]
@@ -123,6 +168,38 @@ def describe_gaps(coverages: Sequence[Coverage], stores: Sequence[Store]) -> Ite
         yield message("a consistent swarm state, with its secrets and configs: it is copied while Docker runs")
     else:
         yield message("the swarm state, with its secrets and configs")
+
+
+def _is_out_of_reach(store: Store, backup: StackService) -> bool:
+    """Return whether a local volume is only on other nodes. A bind mount may be on a shared file system."""
+    is_local = store.mount.path.is_relative_to(_DOCKER_ROOT) and not store.mount.is_remote
+    return is_local and bool(store.users) and all(are_kept_apart(backup, each) for each in store.users)
+
+
+def _undumped_names(server: StackService, coverages: Sequence[Coverage]) -> list[str]:
+    """Return the databases that a server creates and no dump names; none if a backup may save the whole server."""
+    missing = _split_names(text for name, text in server.environment.items() if _CREATED_DATABASE.fullmatch(name))
+    for each in coverages:
+        if server in each.hooked_databases or any(copy.store.database is server for copy in each.copies):
+            return []
+        if server in each.databases:
+            settings = each.backup.settings
+            if not settings or settings.read(settings.tool.all_databases):
+                return []
+            named = _split_names(value.text for value in settings.read(settings.tool.database_names))
+            if not named or any(map(_is_unknown, named | missing)):
+                return []
+            missing -= named
+    return sorted(missing)
+
+
+def _is_unknown(name: str) -> bool:
+    """Return whether a name stands for a secret, or for a variable that is not exported."""
+    return name == UNREADABLE or "placeholder" in name
+
+
+def _split_names(texts: Iterable[str]) -> set[str]:
+    return {name for text in texts for name in text.replace(",", " ").split()}
 
 
 def _may_hold_data(mount: NodeMount) -> bool:

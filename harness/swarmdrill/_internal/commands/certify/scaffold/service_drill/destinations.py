@@ -1,16 +1,18 @@
 """Find where each backup service writes, and choose what stands for that place in the lab."""
 
 import re
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Any
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.commands.certify.scaffold.service_drill.coverage import are_kept_apart
 from swarmdrill._internal.lab.servers import s3, sftp
 from swarmdrill._internal.pipeline.backup_services.recognition import BACKUP_WORD, BackupService, read_commands
 from swarmdrill._internal.pipeline.backup_services.tool_files import Remote, Setting
-from swarmdrill._internal.pipeline.backup_services.tool_settings import ToolSettings, Value
+from swarmdrill._internal.pipeline.backup_services.tool_settings import UNREADABLE, ToolSettings, Value
 from swarmdrill._internal.pipeline.data.declared import why_bind_unsupported
 from swarmdrill._internal.pipeline.stacks.stack_service import NodeMount, StackService
 
@@ -40,7 +42,10 @@ class Destinations:
 
     def __init__(self, services: Sequence[StackService], applications: Sequence[StackService]) -> None:
         self._services, self._applications = services, applications
-        self._remote_numbers: dict[str, int] = {}  # services that share a real destination share the lab's
+        self._remote_numbers: dict[tuple[str, ...], int] = {}  # services that share a real destination share the lab's
+        # Where each service writes in production: on its own node, and on servers that every node reaches.
+        self._node_paths: dict[StackService, set[PurePosixPath]] = defaultdict(set)
+        self._remote_places: dict[StackService, set[tuple[str, ...]]] = defaultdict(set)
         self.kept: dict[PurePosixPath, str] = {}  # the entries of `keep`, by their path on a production node
         self.replaced: dict[PurePosixPath, str] = {}  # the lab's directories that replace mounts
         self.servers: dict[str, Any] = {}
@@ -51,6 +56,12 @@ class Destinations:
 
     def holds(self, path: PurePosixPath) -> bool:
         return any(path.is_relative_to(each) for each in (*self.kept, *self.replaced))
+
+    def is_shared(self, one: StackService, other: StackService) -> bool:
+        """Return whether two services can write to the same directory in production."""
+        if any(UNREADABLE not in place for place in self._remote_places[one] & self._remote_places[other]):
+            return True
+        return bool(self._node_paths[one] & self._node_paths[other]) and not are_kept_apart(one, other)
 
     def add(self, backup: BackupService) -> Destination:
         """Provide all of a service's destinations, and return the one to restore from."""
@@ -82,6 +93,10 @@ class Destinations:
                 self.notes.append(text)
             else:
                 self._keep(service, mount, mount.path_of(path))
+                if mount.is_remote:
+                    self._remote_places[service].add((str(mount.path_of(path)),))
+                else:
+                    self._node_paths[service].add(mount.path_of(path))
             found.append(Destination(value.expression))
         return found
 
@@ -99,6 +114,12 @@ class Destinations:
         holds_other_data = any(mount.path in each.parents for each in other_paths)
         if (mount.is_remote or is_host_specific) and not holds_other_data:
             self.kept[mount.path] = self._replace(mount.path)
+            if mount.is_remote:
+                text = message(
+                    "In the lab, a local directory replaces {name}, so the drill does not test that storage.",
+                    name=mount.volume,
+                )
+                self.notes.append(text)
         elif holds_other_data or not _is_storage(mount):
             self.kept[path] = str(path)
         else:
@@ -144,7 +165,10 @@ class Destinations:
         return found
 
     def _add_remote(self, settings: ToolSettings, remote: Remote, value: Value) -> Destination:
-        number = self._remote_numbers.setdefault(value.text, len(self._remote_numbers) + 1)
+        location = (each.text.strip("/") for each in settings.read(remote.location))
+        place = (value.text, *sorted(filter(None, location)))
+        self._remote_places[settings.service].add(place)
+        number = self._remote_numbers.setdefault(place, len(self._remote_numbers) + 1)
         host, path = _HOSTS[remote.server], f"backups-{number}"
         if remote.server == "s3":
             paths = self.servers.setdefault("s3", {"endpoint": f"http://{host}", "buckets": []})["buckets"]

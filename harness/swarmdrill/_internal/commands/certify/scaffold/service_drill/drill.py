@@ -12,11 +12,16 @@ from swarmdrill._internal.commands.certify.scaffold.procedure import Procedure
 from swarmdrill._internal.commands.certify.scaffold.service_drill import coverage
 from swarmdrill._internal.commands.certify.scaffold.service_drill.coverage import Coverage, Store
 from swarmdrill._internal.commands.certify.scaffold.service_drill.destinations import Destinations
+from swarmdrill._internal.commands.certify.scaffold.service_drill.pruning import describe_shared_pruning
 from swarmdrill._internal.commands.certify.scaffold.service_drill.steps import Steps
-from swarmdrill._internal.pipeline.backup_services.recognition import find_backup_services, has_backup_labels
+from swarmdrill._internal.pipeline.backup_services.recognition import (
+    find_backup_job_labels,
+    find_backup_services,
+    has_backup_labels,
+)
 from swarmdrill._internal.pipeline.request.variables import interpolate
 from swarmdrill._internal.pipeline.stacks import binds
-from swarmdrill._internal.pipeline.stacks.stack_service import StackService, list_services
+from swarmdrill._internal.pipeline.stacks.stack_service import list_services
 
 _COMMENTS = {
     "lab": "Keep the lab isolated: a backup service has real credentials, and prunes.\n"
@@ -71,14 +76,24 @@ def draft_service_drill(ordinary: Draft) -> ServiceDrill | None:
     data = _data_section(ordinary, stores, coverages, destinations) | {"seed": steps.seed}
     sections["data"] = _without_empty(data)
     notes = dict.fromkeys([*destinations.notes, *steps.notes, *_missing_env_files(coverages)])
-    summary = [*_summarize(coverages, stores), *notes]
+    risks = [*coverage.describe_unused_sources(coverages), *describe_shared_pruning(backups, destinations)]
+    summary = [*_summarize(coverages, stores), *risks, *notes]
     names = [each.service.name for each in backups]
     return ServiceDrill(replace(ordinary, sections=sections), _procedure(steps, destinations), names, summary)
 
 
 def describe_backup_labels(draft: Draft) -> Iterator[Message]:
     """Name the services that ask for a backup, for stacks that have no backup service."""
-    if names := [each.name for each in list_services(draft.stacks) if has_backup_labels(each)]:
+    services = list_services(draft.stacks)
+    for service in services:
+        for label in find_backup_job_labels(service):
+            yield message(
+                "{name} schedules a backup in its label {label}. To test it, make that command the drill's "
+                "`backup` step, with `service:` for its container, and write the `restore`.",
+                name=service.name,
+                label=label,
+            )
+    if names := [each.name for each in services if has_backup_labels(each)]:
         yield message(
             "The labels of {names:,} ask another service for a backup. To test that backup, name its stack too, "
             "or give its commands as --backup and --restore.",
@@ -168,10 +183,9 @@ def _summarize(coverages: Sequence[Coverage], stores: Sequence[Store]) -> Iterat
         backup, name = each.backup, each.backup.service.name
         if backup.settings:
             yield message("Found a backup: {name} runs {tool}.", name=name, tool=backup.settings.tool.name)
-            saved: list[Store | StackService] = [copy.store for copy in each.copies]
-            saved += [*each.databases, *each.hooked_databases]
+            saved = coverage.list_saved(each)
             if saved and backup.is_understood:
-                yield message("It saves {names:,}.", names=list(dict.fromkeys(item.name for item in saved)))
+                yield message("It saves {names:,}.", names=saved)
         elif backup.scheduler:
             yield message("Found a backup: {tool} starts {name}.", name=name, tool=backup.scheduler.name)
         else:
