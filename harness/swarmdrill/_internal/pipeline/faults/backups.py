@@ -35,12 +35,16 @@ from swarmdrill._internal.pipeline.faults.destinations import (
     find_new_files,
 )
 from swarmdrill._internal.pipeline.faults.injection import Injection, Injector
+from swarmdrill._internal.pipeline.faults.outage_faults import find_replaceable_backup_services
 from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.faults.swarm_checks import check_running, find_lab_failures, summarize_steps
 from swarmdrill._internal.pipeline.faults.watcher import Activity, Trigger, TriggerPoint, watching
 from swarmdrill._internal.pipeline.restore import RestorePoint, read_restore_point
 from swarmdrill._internal.pipeline.settle_wait import wait_for_reactions
 
+_KILLED_BY_TIMEOUT = message(
+    "The lab ended the backup at its timeout, which may be why the next one failed. Raise the step's timeout."
+)
 _WRITE_WAIT_SECONDS = 30
 _MAX_BACKUPS_UNDER_FAULT = 7  # a fault lasts for up to a week of nightly backups
 _MAX_SIGNAL_ATTEMPTS = 3  # a small file is written in milliseconds, so a signal can come too late
@@ -127,6 +131,8 @@ class BackupRunner:
         self, fault: Fault, injection: Injection, backup: BackupObservation, point: RestorePoint, first_step_index: int
     ) -> tuple[FaultTrial, PendingRestore | None]:
         """Save the files of the faulted `backup`, taken at the restore `point`. Then test if the next backup works."""
+        step_runs = self._context.step_runner.runs[first_step_index:]
+        has_timed_out = any(each.result.exit_code is None and each.service for each in step_runs)
         last_good = self.good_backups[-1]  # read now, because the next backup may be good too
         # A restore can show something only if the files are known, and differ from those of the last good backup.
         needs_restore_test = not backup.is_unchanged and backup.new_files is not None
@@ -142,6 +148,8 @@ class BackupRunner:
         swarm_failures = backup.swarm.assess().failures if backup.swarm else ()
         failures = [*swarm_failures, *assess_backup(next_backup).failures]
         doubts = find_lab_failures(self._context, failures, first_step_index)
+        if has_timed_out and next_backup.steps.failures and fault not in (Fault.INTERRUPTED, Fault.KILLED):
+            doubts = (*doubts, _KILLED_BY_TIMEOUT)  # in production, nothing would have killed it in its container
         trial = FaultTrial(fault, effect=injection.effect, doubts=doubts, backup=backup, next_backup=next_backup)
         trial = replace(trial, blocks_every_write=injection.blocks_every_write, had_idle_backup=wrote_nothing)
         return trial, pending_restore
@@ -160,6 +168,9 @@ class BackupRunner:
         """After a failed backup, put the last good files back and retry. Return whether more faults can be tested."""
         if self._last_fault and not self.blocked_reason and not self._is_last_backup_good:
             self._destinations.put_back(self.good_backups[-1].files)
+            if services := find_replaceable_backup_services(self._deployment):  # a lock may be in their containers
+                self._operator.replace_tasks(services)
+                check_running(self._deployment, time.time())  # waits for the new tasks
             self._listing = self._destinations.list_files()
             backup = self._run_normal_backup(self.change_data())
             if not self._is_last_backup_good:  # the retry failed too

@@ -83,6 +83,19 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
     return [partial(_service_down, deployment, operator, service)]
 
 
+def find_replaceable_backup_services(deployment: Deployment) -> list[str]:
+    """Return the services that run backup steps, and whose containers can be replaced without a risk to the data."""
+    context = deployment.context
+    data = context.data_tracker.baseline
+    used = {each.service for each in context.step_runner.runs if each.phase == "backup"}
+    used -= {each.service for each in data.queries.values()}
+    used -= {each.service for each in data.databases.values() if each.is_listed}
+    used -= {each.service for each in data.stores if each.is_anonymous and each.is_listed}
+    services = deployment.baseline.services or {}
+    restarting = (name for name, each in services.items() if name in used and each.running and each.always_restarts)
+    return [name for name in restarting if _is_pinned(deployment, name)]
+
+
 def _find_likely_backup_services(deployment: Deployment) -> set[str]:
     """Return the running services that mount a `keep` path, or that mount the data only to read it."""
     context = deployment.context

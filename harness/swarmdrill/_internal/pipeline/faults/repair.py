@@ -13,6 +13,7 @@ from swarmdrill._internal.lab.swarm.shell import CommandFailed
 from swarmdrill._internal.members import autolock
 from swarmdrill._internal.observe.engine_state import swarm_state
 from swarmdrill._internal.pipeline.context import Deployment
+from swarmdrill._internal.pipeline.data.containers import running_containers
 from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_for_leader
 
 
@@ -54,6 +55,15 @@ class Operator:
             for name in to_restart:
                 update = ("service", "update", "--detach", "--force", "--no-resolve-image", name)
                 cluster.machine(leader).engine.docker(*update, why=message("restart the service"))
+
+    def replace_tasks(self, services: Collection[str]) -> None:
+        """Make Swarm replace the services' containers. `service update --force` would change their specifications."""
+
+        def kill_tasks(machine: Machine) -> None:  # a stopped task could exit 0, and then count as finished work
+            if containers := [each.id for each in running_containers(machine) if each.service in services]:
+                machine.engine.docker("kill", *containers, why=message("restart the service"))
+
+        self._context.cluster.on_each(kill_tasks, self._context.cluster.machines)
 
     def repair(self, observation: Observation) -> None:
         """Start Docker, and undo pauses, drains and scaling. `observation` shows the damaged swarm.
