@@ -8,7 +8,7 @@ from threading import Event
 import pytest
 
 from fakes.programs import Shim, only_shims
-from swarmdrill._internal.host.setup import __main__ as setup, apt, install, requirements, service, sudo
+from swarmdrill._internal.host.setup import __main__ as setup, apt, install, obstacles, requirements, service, sudo
 from swarmdrill._internal.host.setup.steps import UserMustAct
 
 
@@ -94,3 +94,9 @@ def test_bare_debian_is_served_only_with_sudo_and_apt(program: str, tmp_path: Pa
     (tmp_path / "bin" / program).unlink()
     assert setup.main(["--can-serve"]) == 2
     assert not (tmp_path / "state").exists()
+
+
+def test_reason_without_sudo_names_one_installable_package(tmp_path: Path) -> None:
+    (tmp_path / "bin" / "sudo").unlink()
+    client = [each for each in requirements.list_requirements("docker", "auto") if each.name == "Docker client"]
+    assert str(obstacles.find_obstacle(client, tmp_path)) == "Docker client: root is needed to install docker.io"

@@ -70,7 +70,7 @@ def install_command(packages: Sequence[str], sudo_prefix: Sequence[str] = (), op
 
 def require_root_prefix(packages: Sequence[str]) -> tuple[str, ...]:
     """Return `root_prefix()`. Raises UserMustAct with instructions if the user cannot become root or has no apt."""
-    names = list(dict.fromkeys(map(_name_to_suggest, packages)))
+    names = names_to_suggest(packages)
     if tools.find_program("apt-get") is None:
         problem = message(
             "this system has no apt; install the equivalents of these Debian packages, then run `{setup}` again:"
@@ -86,12 +86,17 @@ def require_root_prefix(packages: Sequence[str]) -> tuple[str, ...]:
 
 def installation(packages: Sequence[str]) -> sudo.RootChange:
     """Return the change that installs `packages`. Its commands also work before apt's first update."""
-    names = list(dict.fromkeys(map(_name_to_suggest, packages)))
+    names = names_to_suggest(packages)
     undecided = [entry for entry in packages if "|" in entry and not _find_first_available(entry)]
     # Unlike a name, a pattern may match nothing (apt-patterns(7)).
     patterns = [f"?exact-name({name})" for entry in undecided for name in entry.split("|")[:-1]]
     commands = [UPDATE_COMMAND, install_command([*patterns, *names])]
     return sudo.RootChange(message("install {packages:,}", packages=names), commands)
+
+
+def names_to_suggest(packages: Sequence[str]) -> list[str]:
+    """Return the names that a user would give to apt for `packages` (`a|b` for alternatives)."""
+    return list(dict.fromkeys(map(_name_to_suggest, packages)))
 
 
 def _name_to_suggest(entry: str) -> str:

@@ -28,7 +28,8 @@ def _installation_problem(requirement: Requirement) -> Message:
     if tools.find_program("apt-get") is None:
         return message("this system has no apt")
     if os.geteuid() != 0 and tools.find_program("sudo") is None:
-        return message("root is needed to install {packages}", packages=" ".join(requirement.packages))
+        names = apt.names_to_suggest(requirement.packages)
+        return message("root is needed to install {packages}", packages=" ".join(names))
     return upstream_advice(requirement)
 
 
