@@ -41,7 +41,7 @@ ifneq ($(filter-out $(HOST_TARGETS),$(MAKECMDGOALS)),)
   ifeq ($(CONTAINER),yes)
     WHY_CONTAINER := CONTAINER=yes is set.
   else ifeq ($(CONTAINER)$(OTHER_PROVIDER),auto)
-    WHY_CONTAINER := $(shell if ! command -v $(PYTHON) >/dev/null; then echo 'This host has no $(PYTHON).'; \
+    WHY_CONTAINER := $(shell if ! command -v $(PYTHON) >/dev/null; then echo 'This host has no $(PYTHON), which setup needs.'; \
       elif ! reason=$$($(SETUP) --can-serve 2>&1); then echo "$$reason"; fi)
   endif
 endif

@@ -125,6 +125,24 @@ def test_image_is_rebuilt_for_a_new_lock_file_but_not_for_new_source(home: Path)
     assert "building" in launch(home, "doctor").stderr
 
 
+@pytest.mark.parametrize(
+    ("proxy", "is_local"),
+    [("http://me:hunter2@127.0.0.1:3128", True), ("localhost:3128", True), ("http://localhost.invalid:3128", False)],
+)
+def test_build_warns_about_a_proxy_on_localhost(home: Path, proxy: str, is_local: bool) -> None:
+    result = launch(home, "doctor", HTTPS_PROXY=proxy, no_proxy="localhost")
+    assert (result.returncode, "proxy on localhost" in result.stderr) == (0, is_local)
+    assert "hunter2" not in result.stderr
+
+
+@pytest.mark.parametrize(("line", "has_terminal"), [("swarmdrill doctor", True), ("swarmdrill doctor & wait", False)])
+def test_only_a_foreground_job_gets_the_terminal(home: Path, line: str, has_terminal: bool) -> None:
+    env = {"HOME": str(home), "PATH": f"{home / 'bin'}:{os.defpath}"}
+    on_terminal = ["script", "--quiet", "--command", f"set -m; {line}", os.devnull]
+    subprocess.run(on_terminal, cwd=home / "my app", env=env, input=b"", check=True, timeout=60)
+    assert ("--tty" in command(home)) == has_terminal
+
+
 def test_clean_spares_an_engine_that_is_in_use(home: Path) -> None:
     assert "kept the container" in launch(home, "clean", FAIL="*retire").stderr
     assert "volume rm" not in (home / "calls").read_text()

@@ -109,7 +109,7 @@ def test_quickstart_sets_up_and_runs_the_quick_drill(checkout: Path) -> None:
     ("variables", "reason"),
     [
         ({"CANNOT_SERVE": "This host's `apt` has no #vagrant."}, "This host's `apt` has no #vagrant."),
-        ({"PYTHON": "python9"}, "This host has no python9."),
+        ({"PYTHON": "python9"}, "This host has no python9, which setup needs."),
         ({"SWARMDRILL_CONTAINER": "yes"}, "CONTAINER=yes is set."),
     ],
 )

@@ -69,6 +69,7 @@ kept_lab() {
 }
 
 ownership() {
+    echo piped | swarmdrill --exec sh -c 'cat /dev/stdin > /dev/stdout' | grep piped
     test -z "$(find ~ /tmp/other* ! -user "$USER")"
     test -z "$(git status --porcelain)"
 }
