@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from typing import Any
 
 import pytest
 import yaml
@@ -35,17 +36,35 @@ esac
 SEED = {"service": "web", "run": "head -c 99999 /dev/urandom | tee /forgotten/a > /uploads/a; chown -R 70 /uploads"}
 
 
-def test_the_draft_reaches_a_true_verdict_with_only_test_data_added(product: Product) -> None:
+def draft(product: Product) -> Any:
     project = product.tmp_path
     (project / "compose.yaml").write_text(STACK, encoding="utf-8")
     (project / "backup.sh").write_text(SCRIPT, encoding="utf-8")
     subprocess.run([BIN / "swarmdrill", "init"], cwd=project, check=True)
-    path = project / "drill-backup-service.yaml"
-    drill = read_yaml(path).data
+    drill = read_yaml(project / "drill-backup-service.yaml").data
     drill["data"]["seed"] = [SEED]
+    return drill
+
+
+def certify(product: Product, drill: Any, *options: str, exit_code: int) -> Any:
+    """Run a drill and return its certificate."""
+    path, reports = product.tmp_path / "drill-backup-service.yaml", product.tmp_path / "reports"
     path.write_text(yaml.safe_dump(drill), encoding="utf-8")
-    process = product.swarmdrill("certify", str(path), f"--reports-dir={project / 'reports'}", seconds=1500)
-    assert process.returncode == 1, process.stdout + process.stderr
-    (result,) = json.loads((project / "reports/certificate.json").read_bytes())["disasters"]
+    process = product.swarmdrill("certify", str(path), *options, f"--reports-dir={reports}", seconds=1500)
+    assert process.returncode == exit_code, process.stdout + process.stderr
+    return json.loads((reports / "certificate.json").read_bytes())
+
+
+def test_the_draft_reaches_a_true_verdict_with_only_test_data_added(product: Product) -> None:
+    (result,) = certify(product, draft(product), exit_code=1)["disasters"]
     statuses = {each["name"]: each["status"] for each in result["coverage"]}
     assert (statuses["app_uploads"], statuses["app_forgotten"]) == ("restored", "lost")
+
+
+def test_a_lock_left_by_the_timeout_is_not_blamed_on_the_backup_and_blocks_no_later_fault(product: Product) -> None:
+    drill = draft(product)
+    drill["data"] |= {"volumes": ["uploads"], "exclude": ["forgotten"]}
+    drill["backup"][0] |= {"run": "mkdir /tmp/lock && { backup || sleep 900; } && rm -r /tmp/lock", "timeout": 15}
+    certificate = certify(product, drill, "--fault=destination-full", "--fault=destination-down", exit_code=3)
+    causes = [" ".join(each["unknown_causes"]) for each in certificate["faults"]["trials"]]
+    assert ["Raise the step's timeout" in each for each in causes] == [True, True]
