@@ -55,8 +55,11 @@ def certify(product: Product, drill: Any, *options: str, exit_code: int) -> Any:
     return json.loads((reports / "certificate.json").read_bytes())
 
 
-def test_the_draft_reaches_a_true_verdict_with_only_test_data_added(product: Product) -> None:
-    (result,) = certify(product, draft(product), exit_code=1)["disasters"]
+def test_the_draft_restores_only_what_the_service_saves(product: Product) -> None:
+    drill = draft(product)
+    stop = next(each for each in drill["restore"] if each["name"] == "stop the services")
+    drill["restore"].insert(0, dict(stop))  # as if an earlier restore had failed halfway
+    (result,) = certify(product, drill, exit_code=1)["disasters"]
     statuses = {each["name"]: each["status"] for each in result["coverage"]}
     assert (statuses["app_uploads"], statuses["app_forgotten"]) == ("restored", "lost")
 

@@ -37,8 +37,6 @@ ALLOWED_DOCKER_STRINGS = {
         "docker cp ",
         "docker ps --quiet --filter label=com.docker.swarm.service.name=",
         "docker service rollback --detach ",
-        "docker service scale --detach ",
-        "docker service update --detach --constraint-add node.id==none ",
     ],
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],

@@ -190,15 +190,21 @@ def _put_back_line(copy: Copy, service: StackService) -> str:
 def _stop(services: Sequence[StackService]) -> Iterator[Step]:
     if not services:
         return
-    lines = [
-        f"docker service update --detach --constraint-add node.id==none {each.name}"
-        if placement.is_global(each.model)
-        else f"docker service scale --detach {each.name}=0"
-        for each in services
-    ]
-    yield {"name": "stop the services", "on": "leader", "run": _script(*lines)}
+    yield {"name": "stop the services", "on": "leader", "run": _script(*map(_stop_line, services))}
     waits = [f'while [ -n "$({_OF_SERVICE}{each.name})" ]; do sleep 1; done' for each in services]
     yield {"name": "wait until they have stopped", "on": "all", "run": _script(*waits)}
+
+
+def _stop_line(service: StackService) -> str:
+    """Stop a service unless a failed restore has left it stopped, because a rollback undoes only the last update."""
+    if placement.is_global(service.model):
+        stopped, option = "node.id==none", "--constraint-add node.id==none"
+    else:
+        stopped, option = '"Replicas":0', "--replicas 0"
+    return (
+        f"docker service inspect --format '{{{{json .Spec}}}}' {service.name} | grep -qF '{stopped}' ||\n"
+        f"  docker service update --detach {option} {service.name}"
+    )
 
 
 def _start(services: Sequence[StackService]) -> Iterator[Step]:
