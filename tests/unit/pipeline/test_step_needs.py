@@ -9,6 +9,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.kept_volumes import with_keep_paths
+from swarmdrill._internal.pipeline.execution import steps
 from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines
 from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.request.compose_file import read_compose
@@ -89,6 +90,13 @@ def test_file_takes_precedence_over_an_image_name(declare, tmp_path):
     declared = declare(images=["alpine", "saved"])
     assert declared.drill.image_archives == [tmp_path / "saved"]
     assert declared.stacks["app"].adaptation.host_images == {"alpine:latest"}
+
+
+def test_echoed_end_of_input_is_not_quoted(monkeypatch):
+    monkeypatch.setattr(steps, "upload_script", lambda *_: None)
+    monkeypatch.setattr(steps, "run_script", lambda *_: (1, NO_MESSAGE, "^@cannot match ^@"))
+    result = steps.run_shell_line(SimpleNamespace(name="manager1"), "x", {}, timeout=1)
+    assert result.error_lines == ("cannot match ^@",)
 
 
 def test_seeded_service_is_no_backup_agent(declare):

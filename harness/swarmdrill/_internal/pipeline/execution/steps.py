@@ -32,6 +32,8 @@ _MISSING_TOOL = message(
     "Install it with `provision` or `lab.packages`: `prepare` does not run there."
 )
 _Executor = Callable[[Machine, Mapping[str, str]], "CommandExit"]  # runs a step with these variables
+# With `tty`, the end of a step's input reaches `docker run -it` as a NUL, which the container's terminal echoes.
+_ECHOED_END_OF_INPUT = re.compile(r"^\^@", re.MULTILINE)
 _SECRET_NAME = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)  # variables to redact, even in `set -x` output
 
 
@@ -187,6 +189,7 @@ def run_shell_line(
     except MachineUnreachable as error:  # nothing is known of the step after its start
         status, interruption, output = None, summarize_error(error), ""
         lost_connection = True
+    output = _ECHOED_END_OF_INPUT.sub("", output)
     error_output = output  # the text in which to look for error messages
     if len(output.encode(errors="replace")) >= OUTPUT_TAIL_BYTES:  # the first errors may lie before this tail
         error_output = ""
