@@ -60,7 +60,7 @@ ctrl_c() {
 kept_lab() {
     cd "$project"
     swarmdrill up --managers=1 --workers=0
-    (cd "$clone" && swarmdrill down) # it is not that project's lab
+    make -C "$clone" clean # it must spare the lab of another project
     # shellcheck disable=SC2016 # for the node's shell
     echo 'docker node ls; exit $((40 + 2))' | exits_with 42 swarmdrill ssh manager1 -- sudo sh
     grep Leader "$log"
