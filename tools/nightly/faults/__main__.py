@@ -16,7 +16,8 @@ from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE
 
 
 def run_case(case: Case, reports: Path) -> None:
-    command = [sys.executable, "-m", "swarmdrill", "certify", str(case.drill_file), f"--fault={case.fault}"]
+    command = [sys.executable, "-m", "swarmdrill", "certify", str(case.drill_file)]
+    command += [f"--fault={each}" for each in (case.fault, *case.survives)]
     command += [f"--reports-dir={reports}", *(["--record-states"] if case.name == DEMO_CASE else [])]
     subprocess.run(command, check=False)
 

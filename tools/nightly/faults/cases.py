@@ -26,6 +26,7 @@ class Case:
     report: str = ""
     fault: str = "all"
     violations: list[str] = field(default_factory=list)
+    survives: list[str] = field(default_factory=list)
     not_checked: list[str] = field(default_factory=list)
 
     @property
@@ -48,6 +49,8 @@ class Case:
         if (found := sorted({each.id for each in all_findings(report)})) != sorted(self.violations):
             return f"expected the violations {self.violations}, found {found}"
         statuses = {str(each): overall_status(report, each) for each in report.table()}
+        if failed := [each for each in self.survives if statuses.get(each) is not CheckStatus.HOLDS]:
+            return f"expected {failed} to pass"
         skipped = [
             name for name, status in statuses.items() if status in (CheckStatus.NOT_CHECKED, CheckStatus.UNKNOWN)
         ]
