@@ -19,6 +19,8 @@ from swarmdrill._internal.pipeline.stacks.stack_service import NodeMount, StackS
 # No name below .test exists on the internet (RFC 6761), so even an open lab reaches no real server.
 _HOSTS = {"s3": "s3.swarmdrill.test", "sftp": "sftp.swarmdrill.test"}
 _SFTP_USER = "backup"
+# Debian's rclone fails with "unsupported transport" if AWS_CA_BUNDLE is set, as it is for steps.
+_RCLONE = "env -u AWS_CA_BUNDLE rclone copy --s3-env-auth --s3-provider=Other"
 DOWNLOADS = "/tmp/downloaded-backups"
 _STORAGE_WORD = re.compile("archive|repo|dest|target|snapshot|export", re.I)
 _SETTINGS_WORD = re.compile(r"cache|conf|source|script|/etc/|/\.|\.\w+$|\blogs?\b", re.I)
@@ -172,7 +174,7 @@ class Destinations:
         host, path = _HOSTS[remote.server], f"backups-{number}"
         if remote.server == "s3":
             paths = self.servers.setdefault("s3", {"endpoint": f"http://{host}", "buckets": []})["buckets"]
-            download = f"rclone copy --s3-env-auth --s3-provider=Other --s3-endpoint=http://{host} :s3:{path}"
+            download = f"{_RCLONE} --s3-endpoint=http://{host} :s3:{path}"
             self.node_packages |= {"rclone"} if remote.download else set()
         else:
             path = _part(remote, value, "directory") or f"/srv/{path}"
