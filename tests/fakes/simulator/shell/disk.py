@@ -200,7 +200,7 @@ def extract_archive(world: "Simulation", daemon: Daemon, match: re.Match[str], s
     return ""
 
 
-@shell_command(r"set -- \$\(stat .*? / 1048576 - (\d+)\)\)M (\S+)")
+@shell_command(r"set -- \$\(stat .*? truncate --size=-(\d+)M (\S+)")
 def fill_disk(_: "Simulation", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     filler_bytes = daemon.files.free - int(match[1]) * MEGABYTE
     daemon.files.write(match[2], File(b"", filler_bytes))

@@ -14,12 +14,15 @@ _FILLER_FILE = "swarmdrill-ballast"
 def fill_disk(machine: Machine, directory: str, *, free_megabytes: int) -> None:
     """Fill the file system of `directory` until only `free_megabytes` are left. `free_disk` undoes it.
 
-    Space reserved for root counts as free, because the copies run as root (statfs(2): f_bfree, not f_bavail).
+    Space reserved for root counts as free, because the copies run as root. statfs(2) does not tell it from ext4's own
+    reserve, which can grow with the disk. So the disk is filled completely, and the rest is given back.
     """
     machine.taken.add(InjectedFault.DISK)  # so that health checks know that the full disk is intended
-    machine.run(  # $1 is the number of free blocks, and $2 the block size
+    filler = f"{directory}/{_FILLER_FILE}"
+    machine.run(  # $1 is the number of free blocks, and $2 the block size. ext4 keeps a partial allocation.
         f"set -- $(stat --file-system --format '%f %S' {directory}) && "
-        f"fallocate --length $(($1 * $2 / 1048576 - {free_megabytes}))M {directory}/{_FILLER_FILE}",
+        f"{{ fallocate --length $(($1 * $2)) {filler} || [ -s {filler} ]; }} && "
+        f"truncate --size=-{free_megabytes}M {filler}",
         why=message("fill the disk, leaving {leaving} MB", leaving=free_megabytes),
     )
 
