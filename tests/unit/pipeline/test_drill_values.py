@@ -120,7 +120,7 @@ def test_braces_and_dollars_outside_the_host_are_text(read_drill_with, url):
         ("lab:\n\tmanagers: 1", "Indent with spaces"),
         ("```", "Markdown code fence"),
         ("name:\u00a0a\nkeep: []", "no-break spaces"),
-        ("keep: [backup]", "an absolute path"),
+        ("keep: [srv/backup]", "an absolute path"),
         ("servers: {sftp: {host: a.test, user: john.doe}}", "lowercase letters, digits, - and _"),
         ("servers: {sftp: {host: a.test, directories: [/]}}", "a directory such as"),
         ("lab: {packages: [restic=0.16.4-1]}", "without a version"),

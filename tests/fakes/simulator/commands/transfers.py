@@ -16,7 +16,7 @@ def add_transfer_commands(handlers: Handlers) -> None:
     handlers.add(_EACH_PATH + r"if \[ -d .*", _list_directories)
     handlers.add(_EACH_PATH + r".* -exec stat .*", _stat)
     handlers.perform(_EACH_PATH + r".* -delete; done", _empty)
-    handlers.perform(r"rm -rf -- (\S+) 2>/dev/null \|\| find .*", _empty)
+    handlers.perform(r"if \[ -d (\S+) \] && .* -mindepth 1 -delete; else .*", _empty)
     handlers.add(rf"cd / && found=\(\); {_EACH_PATH}.*", lambda command: pack(_files(command)))
     handlers.perform(r"tar --extract --gzip --preserve.*", lambda command: unpack(command.stdin, command.daemon.files))
     handlers.add(_BACKUP_FILES + "list (.*)", _list_with_digests)

@@ -95,6 +95,8 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         step_runner=SimpleNamespace(runs=runs, remarks=[]),
         drill=SimpleNamespace(targets=Targets(), strict=False, lab=LabSection(), judge=SimpleNamespace(accept=())),
         request=SimpleNamespace(stacks={}),
+        declared=None,
+        interval_shortener=SimpleNamespace(substitutions={}),
         journal=Journal(findings),
     )
 
