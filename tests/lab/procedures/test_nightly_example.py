@@ -14,7 +14,7 @@ from swarmdrill._internal.base.documents.yaml_file import read_yaml
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
 EXAMPLE = ROOT / "examples" / "nightly"
 OPERATE = Path(__file__).with_name("nightly-example") / "operate.sh"
-RESTORES = "one_volume one_database one_manager_lost all_managers_lost"
+RESTORES = "one_volume one_database one_manager_lost"
 GUARDS = "bad_dumps killed_during_the_restart task_on_the_follower manager_down autolock"
 
 
@@ -40,6 +40,7 @@ def test_nightly_example_refuses_and_restores_parts(tmp_path):
     drill = read_yaml(project / "drill.yaml").data
     drill["carry"].append(OPERATE.name)
     # As seeds, the cases run on the deployed stack, and end before the drill's own backups.
+    # None may roll the swarm state back, because the drill already counts its writes.
     drill["data"]["seed"] += [
         {"run": "echo $NODE > /var/lib/docker/volumes/app_uploads/_data/day-1", "on": "manager2"},
         {"run": "systemctl start nightly-backup", "on": "all"},

@@ -98,7 +98,6 @@ rejoins() {
     show manager3 $backup
 }
 one_manager_lost() { rejoins manager2; }
-all_managers_lost() { rejoins manager1 manager2 manager3; }
 
 for name; do
     echo "== $name"
