@@ -148,7 +148,7 @@ def show_failures(runs: Sequence[StepRun]) -> None:
     """Mark the current line of the progress as failed if one of these steps has failed."""
     for each in runs:
         if not each.succeeded and not each.step.allow_failure:
-            why = each.result.interruption or message("exit {status}", status=str(each.result.exit_code))
+            why = each.result.interruption or message("exit {status}", status=each.result.exit_code or 0)
             trace.fail_step(message("{machine}: {line}", machine=each.machine, line=why))
 
 

@@ -222,7 +222,7 @@ def _list_not_checked(declared: DeclaredData, observation: Observation) -> Itera
     listed_stores = declared.resolve_stores(*data.volumes, *data.binds) | declared.excluded_stores
     listed_or_queried = listed_stores.union(*map(declared.stores_for_query, data.queries))
     writable_stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
-    writable_stores -= declared.excluded_stores
+    writable_stores -= {*declared.excluded_stores, *declared.drill.drill.keep}
     read_services = [each.service for each in data.databases if not each.sqlite]
     read_services += [each.service for each in data.queries if each.volume is None]
     for service in {name for each in read_services for name in declared.resolve_services(each)}:
