@@ -17,7 +17,8 @@ def assign_blame(findings: Sequence[Reason], context: DrillContext, *, is_conclu
     if not is_conclusive:
         return [replace(each, at_fault="") for each in findings]
     findings = [replace(each, at_fault=_evident_fault(each)) for each in findings]
-    if not has_file_losses(findings) or not context.data_tracker.baseline.restore_has_begun:
+    ended_with_restore = any(each.baseline.data.restore_has_begun for each in context.journal.checkpoints[-1:])
+    if not has_file_losses(findings) or not ended_with_restore:
         return findings
     backups = context.journal.backups[-1].machine_backups.values()
     stores = context.data_tracker.read_store_checksums()
