@@ -189,6 +189,9 @@ lock:  ## regenerate requirements.lock from pyproject.toml, for every Python thi
 	@.swarmdrill/uv/bin/uv pip compile --quiet --universal --python-version 3.11 --extra dev --upgrade \
 	  --generate-hashes --no-emit-index-url --no-annotate --custom-compile-command 'make lock' \
 	  --output-file requirements.lock pyproject.toml
+
+.PHONY: wheels
+wheels: setup  ## check that the lock file installs without a compiler on x86-64 and arm64
 	@.venv/bin/python tools/check_wheels.py
 
 endif

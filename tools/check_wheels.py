@@ -1,4 +1,4 @@
-"""`.venv/bin/python tools/check_wheels.py`: check that the lock files install without a compiler on x86-64 and arm64.
+"""`make wheels`: check that the lock files install without a compiler on x86-64 and arm64.
 
 For each supported Python, pip must find a wheel of every locked package whose hash is in the lock file. It uses the
 configured package index, and installs nothing. Exit status: 0 if all wheels exist, otherwise 1.
