@@ -237,3 +237,15 @@ def test_deleted_file_must_not_return_after_a_custom_disaster_that_empties_the_v
     restore = drill.step(lambda: drill.write(drill.backups[0] | drill.backups[1]))
     disaster = {"name": "emptied", **drill.step(lambda: drill.daemon.files.remove(f"{drill.root}/*"))}
     assert drill.run({"change": [delete]}, disasters=[disaster], restore=[restore, RESTART]) == [LOSS, "data-stale"]
+
+
+def test_backup_is_searched_only_for_the_files_that_a_restore_lost(drill, monkeypatch):
+    lost_counts = []
+
+    def trace_lost_files(findings, stores, *_, **__):
+        lost_counts.append(len(stores["volume app_data"].lost))
+        return findings
+
+    monkeypatch.setattr("swarmdrill._internal.commands.certify.blame.trace_lost_files", trace_lost_files)
+    drill.run(restore=[drill.restore, drill.edit({"photo": None}), RESTART])
+    assert lost_counts == [1]

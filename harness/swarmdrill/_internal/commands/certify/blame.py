@@ -21,7 +21,10 @@ def assign_blame(findings: Sequence[Reason], context: DrillContext, *, is_conclu
     if not has_file_losses(findings) or not ended_with_restore:
         return findings
     backups = context.journal.backups[-1].machine_backups.values()
-    stores = context.data_tracker.read_store_checksums()
+    try:
+        stores = context.data_tracker.read_store_checksums()
+    except FileNotFoundError:  # the last scan failed, after it had deleted the previous one's manifests
+        return findings
     return [*trace_lost_files(findings, stores, backups, is_whole_backup=not context.drill.servers.endpoints)]
 
 
