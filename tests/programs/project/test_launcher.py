@@ -1,4 +1,4 @@
-"""What container/swarmdrill asks of a fake Docker. `python -m nightly.docker_only` runs it on a real one."""
+"""The launcher's calls to a fake Docker. `python -m nightly.docker_only` runs it on a real one."""
 
 import csv
 import os

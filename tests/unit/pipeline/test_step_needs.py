@@ -1,4 +1,4 @@
-"""What steps ask of a lab: services, kept volumes, helper images and a terminal."""
+"""The requirements of steps: services, kept volumes, helper images and a terminal."""
 
 from types import SimpleNamespace
 

@@ -5,7 +5,6 @@ interval is read from the waiting container, so it may come from the stack, the 
 """
 
 import math
-import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -13,6 +12,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 
 from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.background import repeating
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Done
@@ -72,19 +72,8 @@ class IntervalShortener:
         if self.follows_deployment and not self.substitutions:
             yield
             return
-        finished = threading.Event()
-
-        def poll_until_finished() -> None:
-            while not finished.wait(_POLL_SECONDS):
-                self.poll(cluster, during_step=True)
-
-        thread = threading.Thread(target=poll_until_finished, daemon=True)
-        thread.start()
-        try:
+        with repeating(lambda: self.poll(cluster, during_step=True), _POLL_SECONDS):
             yield
-        finally:
-            finished.set()
-        thread.join()
 
     def _shorten(self, cluster: Cluster, container: Document, *, during_step: bool) -> None:
         check = container["Config"].get("Healthcheck") or {}  # the image's settings, overridden by the service's

@@ -80,7 +80,7 @@ class TaskContainer:
 
 @dataclass(frozen=True)
 class StepPlace:
-    """Where a step runs: in `containers` or, without any, in new tasks. `service` is None if no manager answers."""
+    """A step's target: `containers`, or new tasks if there are none. `service` is None if no manager answers."""
 
     service: ServiceView | None
     containers: Sequence[TaskContainer] = ()

@@ -51,7 +51,7 @@ class StepRun:
 
     @property
     def title(self) -> str:
-        """What findings call the step: its title, after its service if it ran a command there."""
+        """The step's title in findings, prefixed with its service if it ran a command there."""
         return f"{self.service}: {title_of(self.step)}" if self.service and self.step.run else title_of(self.step)
 
     @property

@@ -66,9 +66,9 @@ class Story(BaseModel):
     """The text of the script files that the run calls, by name. Other commands appear in their steps."""
     questions: list[Question] = Field(min_length=1)
     ends: Literal["passed", "failed"] = "passed"
-    """How a run that bears out the lesson ends. The drill of a flawed procedure is meant to fail."""
+    """The expected result of the run. The drill of a flawed procedure is meant to fail."""
     lesson: BilingualText
-    """What the audience should remember."""
+    """The conclusion that ends the demo."""
 
 
 @cache

@@ -52,7 +52,7 @@ class CheckResult(StrEnum):
 
 
 class RiskScope(StrEnum):
-    """How closely a known risk concerns this swarm and this upgrade."""
+    """The relevance of a known risk to this swarm and this upgrade."""
 
     SPECIFIC = "specific"
     COMMON = "common"  # nearly every stack has it

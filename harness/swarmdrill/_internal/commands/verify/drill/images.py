@@ -1,11 +1,11 @@
 """Make the restored services' images available while the restore steps run, because a step may wait for a service."""
 
 import shlex
-import threading
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 
 from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.background import repeating
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.images import UPDATE_OPTIONS
@@ -36,19 +36,8 @@ class ImageSupplier:
     @contextmanager
     def running(self) -> Iterator[None]:
         """Call `supply` repeatedly in a background thread, until the block ends."""
-        finished = threading.Event()
-
-        def poll() -> None:
-            while self._pending_services and not finished.wait(_POLL_SECONDS):
-                self.supply()
-
-        thread = threading.Thread(target=poll, daemon=True)
-        thread.start()
-        try:
+        with repeating(self.supply, _POLL_SECONDS):
             yield
-        finally:
-            finished.set()
-        thread.join()
 
     def supply(self) -> None:
         """Try once to supply the remaining services. Errors are ignored: engines stop and start during a restore."""

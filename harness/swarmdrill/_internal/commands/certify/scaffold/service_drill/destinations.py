@@ -28,7 +28,7 @@ _SETTINGS_WORD = re.compile(r"cache|conf|source|script|/etc/|/\.|\.\w+$|\blogs?\
 
 @dataclass(frozen=True)
 class Destination:
-    """How the restore reaches a backup."""
+    """A backup's location, as the restore steps address it."""
 
     expression: str = ""  # for a shell in the container; empty if the tool cannot read from there
     download: str = ""  # a command that first copies it to DOWNLOADS on a node
