@@ -31,7 +31,7 @@ _CONSEQUENCES: dict[str, set[Cause]] = {
     Cause.NODES_LOST: _NODE_DOWN,
     Cause.OBJECTS_LOST: _SERVICE_DOWN,
     Cause.OBJECTS_CHANGED: _SERVICE_DOWN,
-    Cause.IMAGE_LOST: _SERVICE_DOWN,
+    Cause.IMAGE_LOST: _SERVICE_DOWN | {Cause.IMAGE_LOST},  # from the registry to the nodes
     Cause.DISCOVERY_SPLIT: _SERVICE_DOWN,
     Cause.NETWORK_BROKEN: _SERVICE_DOWN,
     **dict.fromkeys(DATA_CAUSES, _SERVICE_DOWN | DATA_CAUSES),

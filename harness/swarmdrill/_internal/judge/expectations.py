@@ -15,11 +15,18 @@ from swarmdrill._internal.judge.expectation_model import (
     VolumeContent,
 )
 from swarmdrill._internal.judge.expected_databases import check_restored_database, find_unchecked_parts
+from swarmdrill._internal.judge.failing_tasks import SCALED_DOWN_ADVICE
 from swarmdrill._internal.judge.observation import Baseline, Observation, Service
 from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS, SETTLE_SECONDS, describe_task_failure, stable_tasks
+from swarmdrill._internal.judge.services import (
+    BATCH_DELAY_SECONDS,
+    SETTLE_SECONDS,
+    advise_on_task_failure,
+    describe_task_failure,
+    stable_tasks,
+)
 
 
 def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
@@ -54,13 +61,19 @@ def _check_tasks(
         yield NotChecked(what, why)
     elif service.mode == "replicated" and not service.wanted:
         text = message("{service} is scaled to 0, although its stack file has replicas", service=name)
-        yield Reason(Cause.NOT_SERVING, text, subject=name, final_after=SETTLE_SECONDS)
+        yield Reason(
+            Cause.NOT_SERVING, text, subject=name, final_after=SETTLE_SECONDS, specific_advice=SCALED_DOWN_ADVICE
+        )
     else:
         text = message("{service} has {now} of {count} stable tasks", service=name, now=stable_count, count=minimum)
         cause = Cause.SERVICE_DEGRADED if service.running or service.crashed else Cause.NOT_SERVING
         final_after = SETTLE_SECONDS if service.paused else None
         yield Reason(
-            cause, join_messages([text, *describe_task_failure(service)]), subject=name, final_after=final_after
+            cause,
+            join_messages([text, *describe_task_failure(service)]),
+            subject=name,
+            final_after=final_after,
+            specific_advice=advise_on_task_failure(service),
         )
 
 

@@ -31,6 +31,10 @@ TASK_ADVICE = {
         "Fix the error in the task's log. Check the files, secrets and services that it needs to start."
     ),
 }
+MISSING_IMAGE_ADVICE = message(
+    "Load the image on every node that may run the service, or push it to a registry that those nodes can pull from."
+)
+SCALED_DOWN_ADVICE = message("Scale the service up again, even after an error (use a shell trap).")
 
 
 @dataclass(frozen=True)

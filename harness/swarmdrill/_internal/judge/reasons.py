@@ -528,6 +528,10 @@ class Reason:
     specific_advice: Message | None = None
 
     @property
+    def id(self) -> str:
+        return self.cause.value
+
+    @property
     def advice(self) -> Message:
         return self.specific_advice or self.cause.advice
 

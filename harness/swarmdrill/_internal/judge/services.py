@@ -11,10 +11,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
-from swarmdrill._internal.judge.failing_tasks import TASK_ADVICE
+from swarmdrill._internal.judge.failing_tasks import MISSING_IMAGE_ADVICE, SCALED_DOWN_ADVICE, TASK_ADVICE
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation, Service, TaskRun
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
+from swarmdrill._internal.judge.task_errors import is_missing_image_error
 
 # How long a failure that cannot heal by itself must last to be final: a step may still be working in the background.
 SETTLE_SECONDS = 10
@@ -84,6 +85,13 @@ def describe_task_failure(service: Service) -> list[Message]:
     if service.failing:
         return [*service.failing.describe()]
     return [message("last task error: {error}", error=service.error)] if service.error else []
+
+
+def advise_on_task_failure(service: Service) -> Message | None:
+    """Return the advice for what `describe_task_failure` shows; None if only the general advice applies."""
+    if service.failing:
+        return TASK_ADVICE[service.failing.state]
+    return MISSING_IMAGE_ADVICE if is_missing_image_error(service.error) else None
 
 
 def task_error(service: Service) -> str:
@@ -193,12 +201,11 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
     is_down = not service.running and not stable and not is_between_crashes  # `stable` includes periodic reruns
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
     final_after = SETTLE_SECONDS if swarm_gave_up else None  # no more tasks will start, so waiting cannot help
-    # If Swarm has stopped starting tasks, the general advice applies: it says how to start them again.
-    advice = (
-        TASK_ADVICE[service.failing.state]
-        if service.failing and not (is_scaled_down or has_stopped_restarting)
-        else None
-    )
+    advice = None  # if Swarm has stopped restarting tasks, the general advice says how to start them again
+    if is_scaled_down:
+        advice = SCALED_DOWN_ADVICE
+    elif not has_stopped_restarting and not is_only_too_young:
+        advice = advise_on_task_failure(service)
     return Reason(
         cause,
         join_messages(parts),

@@ -7,6 +7,22 @@ from swarmdrill._internal.base.messages import Message, from_stored_text, messag
 from swarmdrill._internal.judge.results import Coverage, CoverageRow, NotChecked
 
 
+def describe_consequence(text: str) -> Message:
+    return message("likely consequence: {reason}", reason=text)
+
+
+def collect_advice(pieces: Iterable[tuple[str, str]]) -> dict[str, str]:
+    """Return the advice by finding id, with each piece only once. An id whose pieces are empty keeps an empty text."""
+    by_id: dict[str, str] = {}
+    given = {""}
+    for id_, advice in pieces:
+        earlier = by_id.setdefault(id_, "")
+        if advice not in given:
+            given.add(advice)
+            by_id[id_] = message("{first} {second}", first=earlier, second=advice) if earlier else advice
+    return by_id
+
+
 def advice_lines(advice: Mapping[str, str]) -> Iterator[Message]:
     """Yield a line for each non-empty text in `advice`, which is keyed by the id of a finding."""
     for id_, text in advice.items():

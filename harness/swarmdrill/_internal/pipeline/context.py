@@ -62,6 +62,7 @@ class Journal:
     assumptions: list[Message] = field(default_factory=list)  # what the lab supplied and a real disaster would not
     backups: list[TakenBackup] = field(default_factory=list)
     recovery_times: list[RecoveryTimes] = field(default_factory=list)
+    unenforced_limits: list[Message] = field(default_factory=list)
 
 
 @dataclass
@@ -145,6 +146,11 @@ class DrillContext:
     @property
     def declared(self) -> DeclaredData:
         return DeclaredData(self.request.drill, self.request.stacks)
+
+    @property
+    def substitutions(self) -> tuple[Message, ...]:
+        """The differences from production that only the running lab showed."""
+        return (*self.journal.unenforced_limits, *self.interval_shortener.substitutions.values())
 
     @property
     def requires_same_ids(self) -> bool:

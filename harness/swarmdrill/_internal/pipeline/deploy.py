@@ -19,6 +19,7 @@ from swarmdrill._internal.lab.workload.objects import create_network
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import logins, network, prerequisites, provisioning, servers
+from swarmdrill._internal.pipeline.execution.resource_limits import describe_unenforced_limits
 from swarmdrill._internal.pipeline.execution.steps import require_steps_succeeded
 from swarmdrill._internal.pipeline.execution.supplied_images import (
     describe_aliases,
@@ -60,6 +61,7 @@ def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False)
         context.step_runner.remarks += describe_aliases(request.stacks)
         canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
         provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.as_host)
+        context.journal.unenforced_limits = describe_unenforced_limits(context.cluster.managers[0])
         context.monitor.start()
         if probe_restarts_last:
             context.monitor.restart_probe_tasks()

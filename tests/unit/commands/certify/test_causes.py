@@ -7,9 +7,9 @@ import tarfile
 import pytest
 
 from swarmdrill._internal.base.messages import quoted
-from swarmdrill._internal.commands.certify.certificate.causes import arrange_findings
 from swarmdrill._internal.commands.certify.certificate.explanation import explain_findings
 from swarmdrill._internal.commands.certify.lost_files import trace_lost_files
+from swarmdrill._internal.judge.causes import arrange_findings
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.pipeline.backups.transfer import BackupFile, MachineBackup
 from swarmdrill._internal.pipeline.data.manifests import StoreChecksums
@@ -89,3 +89,4 @@ def test_blame_for_lost_files_needs_evidence(tmp_path, case):
     loss = Reason(Cause.DATA_MISSING, quoted("seen"), subject="volume a")
     (traced,) = trace_lost_files([loss], stores, [backup], is_whole_backup=is_whole_backup)
     assert traced.at_fault == expected
+    assert traced.text.endswith("the lost data is not in the backup") == (expected == "backup")

@@ -41,7 +41,7 @@ from swarmdrill._internal.commands.verify.report import (
     format_result,
 )
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.judge.wording import not_checked_lines
+from swarmdrill._internal.judge.wording import describe_consequence, not_checked_lines
 
 
 class _NoVerdict(Exception):
@@ -95,7 +95,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
             print(VERIFICATION_ADAPTER.dump_json(result, indent=2).decode())
         else:
             formatting.print_lines(format_result(result))
-        reasons = [*result.problems, *result.notes, *not_checked_lines(result.not_checked)]
+        problems = (describe_consequence(each) if each in result.consequences else each for each in result.problems)
+        reasons = [*problems, *result.notes, *not_checked_lines(result.not_checked)]
         heading = describe_pass(result) if result.good else None
         publish_verification(result.verdict, reasons, format_result(result), heading=heading)
     except _NoVerdict as no_verdict:

@@ -32,11 +32,11 @@ from swarmdrill._internal.commands.verify.drill.identities import (
     warn_of_other_engines,
 )
 from swarmdrill._internal.commands.verify.drill.privacy import Concealer, PrivateLog
-from swarmdrill._internal.commands.verify.drill.report import DrillVerification, Finding
+from swarmdrill._internal.commands.verify.drill.report import DrillVerification
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
-from swarmdrill._internal.commands.verify.drill.verdict import Judgement, advice_for
+from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.report import BackupVerdict
-from swarmdrill._internal.judge.reasons import Cause, Reason, Severity, without_warnings
+from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE, write_recordings
 from swarmdrill._internal.judge.wording import not_checked_lines
 from swarmdrill._internal.pipeline.job import Job
@@ -75,7 +75,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         print(result.to_json().decode(), end="")
     else:
         formatting.print_lines(report.format_result(result, settings.reports_dir))
-    findings = (message("{what}: {why}", what=each.id, why=each.text) for each in result.findings)
+    findings = (each.describe() for each in result.findings)
     reasons = [*result.unknown_causes, *findings, *result.assumptions, *result.notes]
     reasons += not_checked_lines(result.not_checked)
     publish_verification(result.verdict, reasons, report.format_result(result, settings.reports_dir))
@@ -231,16 +231,10 @@ def _round_seconds(seconds: float | None) -> float | None:
 
 
 def _with_judgement(result: DrillVerification, judgement: Judgement) -> DrillVerification:
-    findings = [
-        Finding(reason.cause.value, reason.text, reason.machine, is_warning=reason.severity is Severity.WARNING)
-        for reason in judgement.findings
-    ]
     return replace(
-        result,
+        report.with_findings(result, judgement.findings),
         verdict=judgement.verdict,
-        findings=findings,
         unknown_causes=judgement.unknown_causes,
         not_checked=judgement.not_checked,
         assumptions=judgement.assumptions,
-        advice={each.cause.value: advice_for(each.cause) for each in without_warnings(judgement.findings)},
     )

@@ -15,6 +15,7 @@ from swarmdrill._internal.cli.certify.drill_settings import reject_sharding
 from swarmdrill._internal.commands.verify.plan import RestorePlan, overlaps_lab_networks, uncommitted_object_ids
 from swarmdrill._internal.commands.verify.report import BackupVerdict, Verification
 from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
+from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.recording import write_recordings
 from swarmdrill._internal.lab.machines import daemon_json, registry, subnets
 from swarmdrill._internal.pipeline.job import Job
@@ -86,6 +87,7 @@ def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) 
         notes=(*offline_result.notes, *lab_result.notes),
         objects=tuple(lab_result.objects),
         not_checked=tuple(lab_result.not_checked),
+        consequences=tuple(each.text for each, cause in pair_with_causes(lab_result.findings) if cause),
         advice=lab_result.advice,
         tried=tuple(sorted(attempted_addresses)),  # outside addresses that the machines tried to reach
         passed=sum(map(len, lab_result.traffic.leaked.values())),  # how many of those were not blocked

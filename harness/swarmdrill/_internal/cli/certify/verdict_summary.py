@@ -9,6 +9,7 @@ from swarmdrill._internal.cli.command_result import CommandResult, format_json
 from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
 from swarmdrill._internal.commands.certify.certificate.explanation import summarize_step_errors
+from swarmdrill._internal.commands.certify.certificate.faults import finding_lines
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.wording import not_checked_lines
 from swarmdrill._internal.pipeline.preflight import Preflight
@@ -52,10 +53,10 @@ def _failure_lines(certificate: Certificate) -> Iterator[str]:
             lines = (*sentences.describe_failure(failure), *sentences.describe_consequences(failure))
             yield from (_with_label(result.disaster.value, line) for line in lines)
     if fault_report := certificate.faults:
-        yield from (_with_label(each.id, each.text) for each in fault_report.findings)
+        yield from (line for _, line in finding_lines(fault_report.findings))
         yield from fault_report.unknown_causes
         for trial in fault_report.trials:
-            findings = [_with_label(each.id, each.text) for each in trial.findings]
+            findings = [line for _, line in finding_lines(trial.findings)]
             yield from (_with_label(trial.fault.value, each) for each in (*findings, *trial.unknown_causes))
 
 

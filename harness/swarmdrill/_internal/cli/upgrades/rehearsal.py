@@ -170,7 +170,7 @@ def _print_decision(outcome: UpgradeOutcome, reports_dir: Path) -> None:
     text = "\n".join(map(localized, page.terminal_summary(outcome, reports_dir)))
     print(text)
     verdict = message("{what}: {why}", what=page.verdict_line(outcome), why=outcome.name)
-    reasons = [*outcome.reasons, *outcome.assumptions, *not_checked_lines(outcome.not_checked)]
+    reasons = [*outcome.labelled_reasons, *outcome.assumptions, *not_checked_lines(outcome.not_checked)]
     json_text = UPGRADE_ADAPTER.dump_json(outcome, indent=2).decode()
     command_result.publish(command_result.CommandResult(verdict, reasons, json_text, text))
 

@@ -39,7 +39,7 @@ def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Sett
         directory = settings.reports_dir / f"seed-{seed}"
         outcome = _run_trial([*base_argv, "--order=random", f"--seed={seed}"], directory)
         results[directory.name] = EXIT_STATUS_BY_DECISION[outcome.verdict], directory / page.JSON_FILE
-        report_lines = (page.verdict_line(outcome), *outcome.reasons, *outcome.assumptions)
+        report_lines = (page.verdict_line(outcome), *outcome.labelled_reasons, *outcome.assumptions)
         reasons += (message("{what}: {why}", what=directory.name, why=each) for each in report_lines)
         verdict_counts[outcome.verdict] += 1
         if outcome.verdict is Decision.NO_GO:
@@ -106,5 +106,5 @@ def _run_trial(argv: Sequence[str], reports_dir: Path) -> UpgradeOutcome:
         raise error_type(summary, process.stderr.strip())
     outcome = UPGRADE_ADAPTER.validate_json((reports_dir / page.JSON_FILE).read_bytes())
     heading = f"{localized(page.verdict_line(outcome))} {outcome.moves}: {reports_dir / page.HTML_FILE}"
-    print(heading, *outcome.reasons, *outcome.assumptions, sep="\n  ", flush=True)
+    print(heading, *outcome.labelled_reasons, *outcome.assumptions, sep="\n  ", flush=True)
     return outcome

@@ -98,7 +98,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     return FaultOutcome(
         replace(report, never_ran=tuple(deployment.services_that_never_ran)),
         recording.dump(),
-        substitutions=tuple(context.interval_shortener.substitutions.values()),
+        substitutions=context.substitutions,
     )
 
 

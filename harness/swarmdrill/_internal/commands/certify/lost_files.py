@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO
 
-from swarmdrill._internal.base.messages import join_messages, message
+from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.pipeline.backups.transfer import MachineBackup
 from swarmdrill._internal.pipeline.data.manifests import StoreChecksums
@@ -67,12 +67,16 @@ def trace_lost_files(
             evidence = message("the lost files are in the backup, in {paths:,}", paths=paths)
             yield replace(finding, text=join_messages([finding.text, evidence]), at_fault="restore")
         elif unsaved and is_fully_searched:
-            evidence = message(
-                "the backup lacks {count} of the {total} lost files", count=len(unsaved), total=len(lost)
-            )
+            evidence = _describe_unsaved(len(unsaved), len(lost))
             yield replace(finding, text=join_messages([finding.text, evidence]), at_fault="backup")
         else:
             yield finding
+
+
+def _describe_unsaved(count: int, total: int) -> Message:
+    if count == total:  # no number: these count distinct contents, which several files can share
+        return message("the lost data is not in the backup")
+    return message("the backup lacks {count} of the {total} lost files", count=count, total=total)
 
 
 def _list_saved_files(backup: MachineBackup) -> Iterator[_SavedFile]:

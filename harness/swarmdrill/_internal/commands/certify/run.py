@@ -337,6 +337,6 @@ def _build_outcome(
         unproven=tuple(each.subject for each in unproven),
         databases=tuple(summarize_databases(checkpoints)),
         step_errors=collect_step_errors(context.step_runner.runs, findings),
-        substitutions=tuple(context.interval_shortener.substitutions.values()),
+        substitutions=context.substitutions,
         never_ran=tuple(deployment.services_that_never_ran),
     )

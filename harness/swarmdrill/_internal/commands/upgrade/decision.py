@@ -2,12 +2,12 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import reduce
 
 import swarmdrill
-from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quoted
 from swarmdrill._internal.commands.upgrade.failure_risks import SERVICE_CAUSES, describe_matching_risks
 from swarmdrill._internal.commands.upgrade.images import describe_image_assumptions
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
@@ -30,14 +30,17 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 from swarmdrill._internal.commands.upgrade.preflight.checks import FROM_VERSION_CHECK_ID, CheckResult
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
+from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
+from swarmdrill._internal.judge.wording import collect_advice
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.pipeline.docker_failures import is_secrets_remount_race
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 
 _CONCLUSIVE_CAUSES = {"members-changed", *DATA_CAUSES}  # an overloaded host cannot explain these
+_OUTAGES = {"not-back", *SERVICE_CAUSES}
 # `derive_verdict` is shared with `certify`, so its pass is called RESTORES. Every other verdict is a NO-GO.
 _DECISION_BY_VERDICT = {DrillVerdict.RESTORES: Decision.GO, DrillVerdict.UNKNOWN: Decision.UNKNOWN}
 NEVER_COVERED = (
@@ -70,7 +73,8 @@ class UpgradeVerdict:
     verdict: Decision
     reasons: Sequence[Message]
     causes: Sequence[str]  # the ids of the NO-GO reasons
-    repeated_causes: Sequence[str] = ()  # those that only repeat an earlier reason, and so need no advice
+    consequences: Sequence[Message] = ()  # the `reasons` that probably follow from an earlier one
+    advice: Mapping[str, str] = field(default_factory=dict)  # by cause; empty for repeats and consequences
 
 
 @dataclass(frozen=True)
@@ -81,6 +85,11 @@ class _Failure:
     finding: Reason
     lag_seconds: float = 0  # the load generator's lag during its step
     identity: str = ""  # equal for the same failure after different steps; empty if it cannot repeat
+    follows_from: str = ""  # the identity of its likely cause
+
+    @property
+    def advice(self) -> Message:
+        return self.finding.specific_advice or ADVICE_BY_CAUSE[self.cause]
 
 
 @dataclass(frozen=True)
@@ -114,19 +123,41 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
             failures.append(failure)
     findings = [each.finding for each in failures]
     decision = _DECISION_BY_VERDICT.get(derive_verdict(findings, doubts, failure_confirmed=True), Decision.NO_GO)
-    listed = [*_without_repeats(failures)]
-    causes = {each.cause for each in failures}
-    repeated_causes = causes - {each.cause for each in listed}
-    reasons = [*(each.finding.text for each in listed), *doubts]
-    return UpgradeVerdict(decision, reasons, sorted(causes), tuple(sorted(repeated_causes)))
+    groups = _group_by_cause(failures)
+    causes = sorted({each.cause for each in failures})
+    advice = collect_advice((first.cause, first.advice) for first, *_ in groups)
+    return UpgradeVerdict(
+        decision,
+        reasons=[*(each.finding.text for group in groups for each in group), *doubts],
+        causes=causes,
+        consequences=tuple(each.finding.text for group in groups for each in group[1:]),
+        advice={cause: advice.get(cause, "") for cause in causes},
+    )
 
 
-def _without_repeats(failures: Sequence[_Failure]) -> Iterator[_Failure]:
-    seen = set()
+def _group_by_cause(failures: Sequence[_Failure]) -> list[list[_Failure]]:
+    """Return each cause followed by its consequences, without the failures that only repeat an earlier one."""
+    groups: list[list[_Failure]] = []
+    by_identity: dict[str, list[_Failure]] = {}
     for failure in failures:
-        if not failure.identity or failure.identity not in seen:
-            seen.add(failure.identity)
-            yield failure
+        if failure.identity in by_identity:
+            continue
+        group = by_identity.get(failure.follows_from, [])
+        if failure.cause == "over-limit":  # the limits apply to the whole run, so any lasting outage can exceed them
+            group = next((each for each in groups if any(one.cause in _OUTAGES for one in each)), [])
+        if not group:
+            groups.append(group)
+        group.append(failure)
+        if failure.identity:
+            by_identity[failure.identity] = group
+    return groups
+
+
+def _arrange(failed_checks: Sequence[Reason]) -> Iterator[_Failure]:
+    """Yield the failures of one observation, each cause before its consequences."""
+    identities = {reason: identity for identity, reason in _identify(failed_checks)}
+    for reason, cause in pair_with_causes(failed_checks):
+        yield _Failure(reason.id, reason, identity=identities[reason], follows_from=identities[cause] if cause else "")
 
 
 def _identify(failed_checks: Sequence[Reason]) -> Iterator[tuple[str, Reason]]:
@@ -146,7 +177,7 @@ def _identify(failed_checks: Sequence[Reason]) -> Iterator[tuple[str, Reason]]:
 def _collect_advice(results: UpgradeResults, decision: UpgradeVerdict) -> dict[str, str]:
     """Return the known risks of the failing services, then the advice for each cause of a NO-GO."""
     risks = describe_matching_risks(results) if decision.verdict is Decision.NO_GO else {}
-    by_cause = {each: "" if each in decision.repeated_causes else ADVICE_BY_CAUSE[each] for each in decision.causes}
+    by_cause = {each: decision.advice.get(each, ADVICE_BY_CAUSE[each]) for each in decision.causes}
     return {**risks, **by_cause}
 
 
@@ -161,6 +192,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         verdict=decision.verdict,
         reasons=list(decision.reasons),
         causes=decision.causes,
+        consequences=list(decision.consequences),
         issued=datetime.now(UTC).replace(microsecond=0),
         swarmdrill=swarmdrill.__version__,
         versions=list(request.versions),
@@ -234,18 +266,21 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
     for number, step in enumerate(results.steps, 1):
         title = message("{machines:,} to {version}", machines=step.machines, version=step.version)
         lag_seconds = step.requests.late
-        for cause, problem, identity in _list_problems(step, results.notes.step_failures.get(number, ())):
-            text = message("{who}: {problem}", who=title, problem=problem)
-            finding = difference_finding(text) if cause in _CONCLUSIVE_CAUSES else timeout_finding(text)
-            yield _Failure(cause, finding, lag_seconds, identity)
+        problems = [*_list_problems(step, results.notes.step_failures.get(number, ()))]
+        for problem in problems:
+            text = message("{who}: {problem}", who=title, problem=problem.finding.text)
+            finding = difference_finding(text) if problem.cause in _CONCLUSIVE_CAUSES else timeout_finding(text)
+            finding = replace(finding, specific_advice=problem.finding.specific_advice)
+            yield replace(problem, finding=finding, lag_seconds=lag_seconds)
         if results.lost_quorum(step):
             text = message("{who}: management outage of {seconds:.0f} s", who=title, seconds=step.unmanaged)
-            yield _Failure("quorum-lost", timeout_finding(text), lag_seconds)
+            lost_node = next((each.identity for each in problems if each.cause == "not-back"), "")
+            yield _Failure("quorum-lost", timeout_finding(text), lag_seconds, follows_from=lost_node)
     # Skip timeouts that a step has already reported. Keep conclusive failures, which overload cannot excuse.
     reported_by_steps = {text for step in results.steps for text in step.findings.values()}
-    for identity, change in _identify(results.changes):  # the differences from the baseline, including timeouts
-        if not (is_timeout(change) and change.text in reported_by_steps):
-            yield _Failure("changed", change, identity=identity)
+    for change in _arrange(results.changes):  # the differences from the baseline, including timeouts
+        if not (is_timeout(change.finding) and change.finding.text in reported_by_steps):
+            yield replace(change, cause="changed")
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     for rollback in results.rollbacks:
         if rollback.way is RollbackMethod.BACKUP and not rollback.works:  # BACKUP: the one from before the upgrade
@@ -262,14 +297,13 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
             yield _Failure("over-limit", timeout_finding(text), lag_seconds)
 
 
-def _list_problems(step: UpgradeStep, failed_checks: Sequence[Reason]) -> Iterator[tuple[str, str, str]]:
-    """Yield the cause, text and identity of each problem after a step."""
-    for identity, reason in _identify(failed_checks):
-        yield reason.cause.value, reason.text, identity
+def _list_problems(step: UpgradeStep, failed_checks: Sequence[Reason]) -> Iterator[_Failure]:
+    """Yield each problem after a step."""
+    yield from _arrange(failed_checks)
     checked_causes = {each.cause.value for each in failed_checks}
     for cause, text in step.findings.items():
         if cause not in checked_causes:
-            yield cause, text, f"{cause}/{text}"
+            yield _Failure(cause, timeout_finding(quoted(text)), identity=f"{cause}/{text}")
 
 
 def _find_exceeded_limits(results: UpgradeResults) -> Iterator[Message]:

@@ -10,6 +10,7 @@ from pydantic.dataclasses import dataclass
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskScope
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
+from swarmdrill._internal.judge.wording import describe_consequence
 
 _FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
@@ -244,6 +245,13 @@ class UpgradeOutcome:
     """The images that `assumptions` names, by node."""
     observations: str = ""
     """The SHA-256 of this run's observations.json."""
+    consequences: Sequence[Text] = Field(default_factory=list)
+    """The `reasons` that probably follow from the cause listed before them."""
+
+    @property
+    def labelled_reasons(self) -> list[str]:
+        """The reasons for a flat list, in which each consequence says that it is one."""
+        return [describe_consequence(each) if each in self.consequences else each for each in self.reasons]
 
     @property
     def point_of_no_return(self) -> int | None:

@@ -151,7 +151,7 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
         results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer, on_failures)
     mixed_versions.start_spare_engine(context.roles.client)  # it later tests joining a mixed-version swarm
     deployment = deploy_workload(context, probe_restarts_last=True)  # the monitor restarts the probe service
-    results.notes.not_covered += context.interval_shortener.substitutions.values()
+    results.notes.not_covered += context.substitutions
     require_excused(context, results, find_startup_errors(deployment, is_swarm_copy=bool(swarm_copy)))
     if context.drill.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))

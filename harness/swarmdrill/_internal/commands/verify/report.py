@@ -14,7 +14,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.judge.reasons import DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.wording import advice_lines, not_checked_lines
+from swarmdrill._internal.judge.wording import advice_lines, describe_consequence, not_checked_lines
 
 _FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
@@ -140,6 +140,7 @@ class Verification:
         passed: how many of those were reached. Any means that the lab is broken.
         observations: the SHA-256 of this run's observations.json; empty without a lab.
         newer_archives: archives that `--latest` skipped, although they are newer than a backup with their file name.
+        consequences: the `problems` that probably follow from the cause listed before them.
     """
 
     verdict: BackupVerdict
@@ -159,6 +160,7 @@ class Verification:
     depends_on: Sequence[Dependency] = ()
     observations: str = ""
     newer_archives: Sequence[Text] = ()
+    consequences: Sequence[Text] = ()
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property
     @property
@@ -196,7 +198,11 @@ def format_result(result: Verification) -> Iterator[str]:
         yield attempts if result.tried else leaked
     yield from (message("· {note}", note=note) for note in result.notes)
     yield from (message("· {note}", note=line) for line in not_checked_lines(result.not_checked))
-    yield from (f"{'?' if each in result.unknown_causes else '✗'} {localized(each)}" for each in result.problems)
+    for problem in result.problems:
+        if problem in result.consequences:
+            yield f"  {localized(describe_consequence(problem))}"
+        else:
+            yield f"{'?' if problem in result.unknown_causes else '✗'} {localized(problem)}"
     yield from (f"  {localized(line)}" for line in advice_lines(result.advice))
     if result.good:
         yield describe_pass(result)

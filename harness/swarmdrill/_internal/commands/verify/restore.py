@@ -21,11 +21,13 @@ from swarmdrill._internal.commands.verify.plan import BackedUpManager, RestorePl
 from swarmdrill._internal.commands.verify.report import RequirementKind, RestoredAs, RestoredObject, UnmetRequirement
 from swarmdrill._internal.commands.verify.service_startup import ServiceStartup, find_startup_blockers
 from swarmdrill._internal.judge.attribution import find_culprit
+from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.checks import SWARM_CHECKS, check_usable
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
 from swarmdrill._internal.judge.results import NotChecked
+from swarmdrill._internal.judge.wording import collect_advice
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import Reply
@@ -67,12 +69,19 @@ class RestoredBackup:
         self.objects: list[RestoredObject] = []
         self.traffic = OutboundTraffic(attempted={}, leaked={})  # the restored swarm's traffic to the outside
         self.not_checked: list[NotChecked] = []
-        self.advice: dict[str, str] = {}  # by the id of a finding's cause
         self.recording = ""  # the serialized observation, from which the checks can be replayed
 
     @property
     def problems(self) -> list[Message]:
-        return [each.text for each in self.findings]
+        """The findings' texts, each cause before its consequences."""
+        return [each.text for each, _ in pair_with_causes(self.findings)]
+
+    @property
+    def advice(self) -> dict[str, str]:
+        """The advice by finding id; empty for a consequence."""
+        return collect_advice(
+            (each.id, "" if cause else each.advice) for each, cause in pair_with_causes(self.findings)
+        )
 
     def run(self) -> None:
         """Restore the backup and check the swarm. Raises LabBroken if the lab fails."""
@@ -142,7 +151,6 @@ class RestoredBackup:
             if lab_or_docker_faults or not assessment.failures:  # a check that could not run never blames the backup
                 raise LabBroken(join_messages([*lab_or_docker_faults, *assessment.problems]))
         self.findings += assessment.failures
-        self.advice |= {each.cause.value: each.cause.advice for each in assessment.failures}
 
     def compare_with_backup(self) -> None:
         """Compare every manager's objects with the backup. Raises LabBroken if the lab keeps one from answering."""
@@ -168,7 +176,6 @@ class RestoredBackup:
             elif problem:
                 cause = Cause.OBJECTS_LOST if restored.state is RestoredAs.LOST else Cause.OBJECTS_CHANGED
                 self.findings.append(Reason(cause, problem))
-                self.advice[cause.value] = cause.advice
 
     def _try_services(self, services: Sequence[StoredObject], images: LabImages) -> None:
         """Record which services start. This unpins their image digests, so call `compare_with_backup` first."""

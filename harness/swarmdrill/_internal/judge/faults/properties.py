@@ -11,9 +11,11 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base.messages import Message, join_messages, message, quoted
+from swarmdrill._internal.judge.causes import Finding, arrange_findings
 from swarmdrill._internal.judge.checks import Assessment
 from swarmdrill._internal.judge.coverage import find_unproven_data
 from swarmdrill._internal.judge.data_model import DataBaseline
+from swarmdrill._internal.judge.failing_tasks import MISSING_IMAGE_ADVICE, TASK_ADVICE, TaskState
 from swarmdrill._internal.judge.faults import runs
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
@@ -31,6 +33,7 @@ FAULT_CAUSES = (
 _NO_DESTINATION = message("The drill has no keep path or server, so the backup's files are unknown")
 _NOT_REACHED = message("The drill ended before this check")
 _NOTHING_RESTORES = message("No backup was seen to restore, even without a fault")
+_UNPAUSE_AFTER_KILL = message("No trap runs after SIGKILL, so the next backup must unpause what it finds paused.")
 _MAX_QUOTED_FAILURES = 2
 _Describer = Callable[[Message], Message]  # turns the text of the failed checks into the sentence about a violation
 
@@ -42,6 +45,7 @@ class PropertyResult:
     status: CheckStatus
     detail: str = ""
     reason: Reason | None = None
+    findings: Sequence[Finding[Reason]] = ()  # the failed checks behind a violation
 
 
 _NOT_APPLICABLE = PropertyResult(CheckStatus.NOT_APPLICABLE)
@@ -58,6 +62,20 @@ class JudgedTrial:
     @property
     def violations(self) -> list[Reason]:
         return [each.reason for each in self.results.values() if each.reason]
+
+    def arrange_violations(self) -> list[Finding[Reason]]:
+        """Return each violation that needs a fix of its own, with the failed checks and violations that it explains."""
+        findings = {
+            name: Finding([result.reason], [each for finding in result.findings for each in finding.consequences])
+            for name, result in self.results.items()
+            if result.reason
+        }
+        cause, effect = Property.SWARM_RUNS, Property.NEXT_BACKUP_WORKS
+        if self.trial.fault is Fault.KILLED:  # then it is the next backup that must bring the swarm back
+            cause, effect = effect, cause
+        if cause in findings and effect in findings:
+            findings[cause].consequences.extend(findings.pop(effect).reasons)
+        return list(findings.values())
 
 
 @dataclass(frozen=True)
@@ -84,9 +102,12 @@ def _judge_assessment(assessment: Assessment, cause: Cause, describe: _Describer
         return _HOLDS
     if not assessment.failures:
         return PropertyResult(CheckStatus.UNKNOWN, join_messages(assessment.problems))
-    text = describe(join_messages(assessment.problems[:_MAX_QUOTED_FAILURES]))
+    findings = arrange_findings(assessment.failures)
+    causes = [each.text for finding in findings for each in finding.reasons]
+    text = describe(join_messages(causes[:_MAX_QUOTED_FAILURES]))
     lines = (line for each in assessment.failures for line in (each.text, *each.evidence))
-    return PropertyResult(CheckStatus.VIOLATED, text, Reason(cause, text, evidence=tuple(dict.fromkeys(lines))))
+    reason = Reason(cause, text, evidence=tuple(dict.fromkeys(lines)))
+    return PropertyResult(CheckStatus.VIOLATED, text, reason, findings)
 
 
 def _judge_restore(
@@ -141,7 +162,16 @@ def check_swarm_runs(trial: FaultTrial) -> PropertyResult:
     if result.reason is None:
         return result
     evidence = (*result.reason.evidence, *backup.steps.failures, *backup.steps.output)
-    return replace(result, reason=replace(result.reason, evidence=evidence))
+    advice = _advise_on_outage(result.findings, trial.fault)
+    return replace(result, reason=replace(result.reason, evidence=evidence, specific_advice=advice))
+
+
+def _advise_on_outage(findings: Sequence[Finding[Reason]], fault: Fault) -> Message | None:
+    """Return the advice for an outage that starting Docker and the services would not end; otherwise None."""
+    diagnoses = [each.reasons[0].advice for each in findings]
+    if diagnoses == [TASK_ADVICE[TaskState.PAUSED]]:
+        return _UNPAUSE_AFTER_KILL if fault is Fault.KILLED else diagnoses[0]
+    return MISSING_IMAGE_ADVICE if diagnoses == [MISSING_IMAGE_ADVICE] else None
 
 
 def check_last_backup_safe(trial: FaultTrial, *, restore_works: bool) -> PropertyResult:

@@ -1,12 +1,14 @@
 """Define the result of a fault drill, as passed between processes and stored in the certificate."""
 
 from collections.abc import Sequence
-from dataclasses import field
+from dataclasses import field, replace
 
 from pydantic import ConfigDict
 from pydantic.dataclasses import dataclass
 
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import RedactedText
+from swarmdrill._internal.judge.causes import Finding, arrange_findings
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.properties import FaultJudgement, JudgedTrial
 from swarmdrill._internal.judge.reasons import DrillVerdict, Reason
@@ -24,10 +26,25 @@ class FaultFinding:
     text: RedactedText
     evidence: Sequence[RedactedText] = field(default=(), compare=False)
     advice: RedactedText = field(default="", compare=False)
+    consequences: Sequence[RedactedText] = field(default=(), compare=False)
+    """The failures that probably follow from this one."""
+    is_consequence: bool = field(default=False, compare=False)
+    """Whether another finding lists this one among its consequences."""
 
     @classmethod
     def from_reason(cls, reason: Reason) -> "FaultFinding":
-        return cls(reason.cause.value, reason.text, reason.evidence[:_MAX_EVIDENCE_LINES], reason.cause.advice)
+        return cls(reason.cause.value, reason.text, reason.evidence[:_MAX_EVIDENCE_LINES], reason.advice)
+
+
+def _store_findings(reasons: Sequence[Reason], arranged: Sequence[Finding[Reason]]) -> tuple[FaultFinding, ...]:
+    """Return a finding for each distinct reason, with the causes first."""
+    causes = []
+    for finding in arranged:
+        *others, last = dict.fromkeys(map(FaultFinding.from_reason, finding.reasons))
+        lines = (message("{what}: {why}", what=each.id, why=each.text) for each in finding.consequences)
+        causes += [*others, replace(last, consequences=tuple(dict.fromkeys(lines)))]
+    stored = dict.fromkeys(map(FaultFinding.from_reason, reasons))
+    return (*causes, *(replace(each, is_consequence=True) for each in stored if each not in causes))
 
 
 @dataclass(frozen=True, config=_STRICT)
@@ -55,7 +72,7 @@ class TrialResult:
             trial.fault,
             properties={name: each.status for name, each in results.items()},
             effect=trial.effect,
-            findings=tuple(map(FaultFinding.from_reason, judged.violations)),
+            findings=_store_findings(judged.violations, judged.arrange_violations()),
             not_checked=tuple(dict.fromkeys(skip_reasons)),
             unknown_causes=judged.unknown_causes,
             backup_failed=bool(trial.backup.steps.failures) if trial.backup else None,
@@ -88,7 +105,7 @@ class FaultReport:
             judgement.verdict,
             disaster,
             trials=tuple(map(TrialResult.from_judgement, judgement.trials)),
-            findings=tuple(dict.fromkeys(map(FaultFinding.from_reason, judgement.failures))),
+            findings=_store_findings(judgement.failures, arrange_findings(judgement.failures)),
             unknown_causes=judgement.unknown_causes,
             assumptions=tuple(assumptions),
             not_exercised=judgement.not_exercised,

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.certify.certificate import sentences
-from swarmdrill._internal.commands.certify.certificate.causes import arrange_findings
+from swarmdrill._internal.judge.causes import arrange_findings
 from swarmdrill._internal.judge.wording import advice_lines
 from swarmdrill._internal.pipeline.outcome import StepErrors, StoredReason
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from swarmdrill._internal.base.messages import Message, from_stored_text, message
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault
 from swarmdrill._internal.judge.reasons import DrillVerdict, worst_verdict
-from swarmdrill._internal.judge.wording import advice_lines
+from swarmdrill._internal.judge.wording import advice_lines, collect_advice, describe_consequence
 from swarmdrill._internal.pipeline.faults.outcome import FaultFinding, FaultReport, TrialResult
 from swarmdrill._internal.pipeline.job import JobError
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
@@ -87,7 +87,7 @@ def terminal_lines(report: FaultReport) -> Iterator[tuple[int, Message]]:
     if report.findings or report.unknown_causes:
         mark, result = _MARK_AND_RESULT[CheckStatus.VIOLATED if report.findings else CheckStatus.UNKNOWN]
         yield 0, message("{mark} the drill of the faults: {result}", mark=mark, result=result)
-        yield from ((1, _describe_finding(each)) for each in report.findings)
+        yield from finding_lines(report.findings, depth=1)
         yield from ((1, message("cause: {why}", why=each)) for each in report.unknown_causes)
     for fault, statuses in report.table().items():
         status = overall_status(report, fault)
@@ -99,13 +99,23 @@ def terminal_lines(report: FaultReport) -> Iterator[tuple[int, Message]]:
                 yield from _trial_lines(trial)
     if report.not_exercised:
         yield 0, message("not exercised: {names:,}", names=report.not_exercised)
-    yield from ((0, line) for line in advice_lines({each.id: each.advice for each in all_findings(report)}))
+    causes = (each for each in all_findings(report) if not each.is_consequence)
+    advice = collect_advice((each.id, from_stored_text(each.advice)) for each in causes)
+    yield from ((0, line) for line in advice_lines(advice))
+
+
+def finding_lines(findings: Sequence[FaultFinding], depth: int = 0) -> Iterator[tuple[int, Message]]:
+    """Yield each cause at this level of indentation, and its consequences beneath it."""
+    for finding in findings:
+        if not finding.is_consequence:
+            yield depth, _describe_finding(finding)
+            yield from ((depth + 1, describe_consequence(each)) for each in finding.consequences)
 
 
 def _trial_lines(trial: TrialResult) -> Iterator[tuple[int, Message]]:
     if trial.effect and trial.findings:
         yield 1, from_stored_text(trial.effect)
-    yield from ((2, _describe_finding(each)) for each in trial.findings)
+    yield from finding_lines(trial.findings, depth=2)
     yield from ((1, message("cause: {why}", why=each)) for each in trial.unknown_causes)
     yield from ((1, message("not checked: {why}", why=from_stored_text(each))) for each in trial.not_checked)
 

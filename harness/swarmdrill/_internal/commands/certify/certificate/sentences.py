@@ -4,9 +4,10 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.phases import Milestone
-from swarmdrill._internal.commands.certify.certificate.causes import Finding, arrange_findings
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
+from swarmdrill._internal.judge.causes import Finding, arrange_findings
 from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, DrillVerdict, Severity, causal_rank
+from swarmdrill._internal.judge.wording import describe_consequence
 from swarmdrill._internal.pipeline.measurements import Measurement, longest_outage, median_and_range, rpo, rto
 from swarmdrill._internal.pipeline.outcome import Outage, StepErrors, StoredReason
 
@@ -63,7 +64,7 @@ def group_findings(certificate: Certificate, result: DisasterResult) -> list[lis
     return group_reasons(each for each in certificate.reasons if each.disaster == result.disaster)
 
 
-def findings_of(certificate: Certificate, result: DisasterResult) -> list[Finding]:
+def findings_of(certificate: Certificate, result: DisasterResult) -> list[Finding[StoredReason]]:
     return arrange_findings(each for each in certificate.reasons if each.disaster == result.disaster)
 
 
@@ -88,7 +89,7 @@ def append_blame(text: str, reason: StoredReason) -> Message:
     return quoted(text)
 
 
-def describe_failure(finding: Finding) -> Iterator[Message]:
+def describe_failure(finding: Finding[StoredReason]) -> Iterator[Message]:
     """Yield a line for each reason of a finding. The first says whether the backup or the restore is at fault."""
     blamed = ""
     for reason in finding.reasons:
@@ -96,10 +97,10 @@ def describe_failure(finding: Finding) -> Iterator[Message]:
         blamed = reason.at_fault
 
 
-def describe_consequences(finding: Finding) -> Iterator[Message]:
+def describe_consequences(finding: Finding[StoredReason]) -> Iterator[Message]:
     """Yield a line for each kind of consequence."""
     for first, *others in group_reasons(finding.consequences):
-        yield message("likely consequence: {reason}", reason=append_omitted_count(describe_reason(first), len(others)))
+        yield describe_consequence(append_omitted_count(describe_reason(first), len(others)))
 
 
 def append_omitted_count(text: Message, count: int) -> Message:

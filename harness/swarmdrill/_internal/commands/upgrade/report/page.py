@@ -19,7 +19,7 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
 from swarmdrill._internal.commands.upgrade.report.checks import MINOR_SCOPES, RESULT_SYMBOLS, summarize_minor_risks
 from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHECK_ID
 from swarmdrill._internal.judge.results import Coverage
-from swarmdrill._internal.judge.wording import advice_lines, coverage_lines, not_checked_lines
+from swarmdrill._internal.judge.wording import advice_lines, coverage_lines, describe_consequence, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.reports import markdown, owned_files, templates
 
@@ -236,7 +236,11 @@ def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield from (f"    {localized(each)}" for each in outcome.not_covered)
     yield from (f"  Docker {name}: {source}" for name, source in outcome.engines.items())
     yield verdict_line(outcome)
-    yield from (f"  {localized(each)}" for each in outcome.reasons)
+    for reason in outcome.reasons:
+        if reason in outcome.consequences:
+            yield f"    {localized(describe_consequence(reason))}"
+        else:
+            yield f"  {localized(reason)}"
     if outcome.point_of_no_return is not None:
         yield f"  {localized(rollback_summary(outcome))}"
     yield from (f"  {localized(each)}" for each in outcome.assumptions)
@@ -249,7 +253,11 @@ def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
 def _markdown_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     yield "<!-- made by swarmdrill -->"
     yield f"# {localized(verdict_line(outcome))}: {markdown.escape(localized(outcome.name))}\n"
-    yield from (f"- **{markdown.escape(localized(each))}**" for each in (*outcome.reasons, *outcome.assumptions))
+    for text in (*outcome.reasons, *outcome.assumptions):
+        if text in outcome.consequences:
+            yield f"  - {markdown.escape(localized(describe_consequence(text)))}"
+        else:
+            yield f"- **{markdown.escape(localized(text))}**"
     yield from (f"- {localized(line)}" for line in advice_lines(outcome.advice))
     lab = ", ".join(f"{name} {value}" for name, value in outcome.lab.items())
     issued = f"{outcome.issued:%Y-%m-%d %H:%M UTC}"

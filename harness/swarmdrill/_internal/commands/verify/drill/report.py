@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 from typing import Literal
@@ -10,11 +11,14 @@ from pydantic import ConfigDict, Field, TypeAdapter, computed_field
 from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.languages import localized
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import RedactedText
+from swarmdrill._internal.commands.verify.drill.verdict import advice_for
 from swarmdrill._internal.commands.verify.report import BackupVerdict
+from swarmdrill._internal.judge.causes import pair_with_causes
+from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.wording import advice_lines, not_checked_lines
+from swarmdrill._internal.judge.wording import advice_lines, collect_advice, describe_consequence, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 
 RESULT_FILE = "verification.json"
@@ -30,6 +34,12 @@ class Finding:
     text: RedactedText
     machine: str = ""
     is_warning: bool = False
+    is_consequence: bool = False  # it probably follows from the cause listed before it
+
+    def describe(self) -> Message:
+        where = f" ({self.machine})" if self.machine else ""
+        text = message("{what}: {why}", what=f"{self.id}{where}", why=self.text)
+        return describe_consequence(text) if self.is_consequence else text
 
 
 @dataclass(frozen=True, config=_FORBID_EXTRA, kw_only=True)
@@ -84,6 +94,17 @@ class DrillVerification:
         return TypeAdapter(DrillVerification).dump_json(self, indent=2) + b"\n"
 
 
+def with_findings(result: DrillVerification, reasons: Sequence[Reason]) -> DrillVerification:
+    """Add the findings, each cause before its consequences, and the advice for the causes."""
+    findings, advice = [], []
+    for reason, cause in pair_with_causes(reasons):
+        is_warning = reason.severity is Severity.WARNING
+        findings.append(Finding(reason.id, reason.text, reason.machine, is_warning, is_consequence=cause is not None))
+        if not is_warning:
+            advice.append((reason.id, "" if cause else reason.specific_advice or advice_for(reason.cause)))
+    return replace(result, findings=findings, advice=collect_advice(advice))
+
+
 def write_signed(result: DrillVerification, directory: Path, key: Path) -> None:
     """Write the result and its signature, which `verify-certificate` checks."""
     content = result.to_json()
@@ -102,8 +123,8 @@ def format_result(result: DrillVerification, reports_dir: Path) -> Iterator[str]
     unchecked = (each for each in result.not_checked if not each.required or result.findings)
     yield from (message("· {note}", note=line) for line in not_checked_lines(unchecked))
     for each in result.findings:
-        where = f" ({each.machine})" if each.machine else ""
-        yield f"{'!' if each.is_warning else '✗'} {each.id}{where}: {localized(each.text)}"
+        mark = " " if each.is_consequence else "!" if each.is_warning else "✗"
+        yield f"{mark} {localized(each.describe())}"
     yield from (f"  {localized(line)}" for line in advice_lines(result.advice))
     yield from (f"? {localized(each)}" for each in result.unknown_causes)
     if result.private_log:

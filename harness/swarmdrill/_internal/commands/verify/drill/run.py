@@ -40,6 +40,7 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_fo
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.execution import network, servers
 from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
+from swarmdrill._internal.pipeline.execution.resource_limits import describe_unenforced_limits
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
 from swarmdrill._internal.pipeline.execution.steps import StepRun
@@ -131,6 +132,8 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
             outcome.restored_bytes = observer.data.measure_bytes()
         limitations += _find_service_limitations(checkpoint.observation, observer)
         _log_failed_tasks(request, cluster, checkpoint)
+        if leader := checkpoint.observation.leader:
+            outcome.notes += describe_unenforced_limits(cluster.machine(leader))
         if expectations := checkpoint.observation.expectations:
             outcome.notes += [describe_counts(each) for each in expectations.databases if each.rows]
 
@@ -209,6 +212,8 @@ def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: 
     observation = checkpoint.observation
     failed_subjects = {each.subject for each in checkpoint.assess().failures}
     for name in sorted(failed_subjects.intersection(observation.services or ())):
+        if task := (observation.services or {})[name].failing:  # the service's log lacks its health check's output
+            request.private_log.write(f"state of {name}", "\n".join(task.describe()))
         logs = ("service", "logs", "--raw", f"--tail={_TASK_LOG_LINES}", name)
         with suppress(LabBroken), trace.polling():
             leader = cluster.machine(observation.leader)

@@ -1,0 +1,90 @@
+"""Arrange failures as causes, each with its likely consequences, for the reports of every command."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from typing import Generic, Protocol, TypeVar
+
+from swarmdrill._internal.judge.consequences import can_lead_to
+from swarmdrill._internal.judge.failing_tasks import MISSING_IMAGE_ADVICE, SCALED_DOWN_ADVICE, TASK_ADVICE
+from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, Cause, Severity, causal_rank
+
+_SERVICE_FAILURES = (Cause.NOT_SERVING, Cause.SERVICE_DEGRADED)
+_DIAGNOSES = (*TASK_ADVICE.values(), MISSING_IMAGE_ADVICE, SCALED_DOWN_ADVICE)
+
+
+class ReasonLike(Protocol):
+    """A `Reason`, or its stored form."""
+
+    @property
+    def id(self) -> str: ...
+    @property
+    def severity(self) -> Severity: ...
+    @property
+    def advice(self) -> str: ...
+    @property
+    def subject(self) -> str: ...
+    @property
+    def at_fault(self) -> str: ...
+
+
+R = TypeVar("R", bound=ReasonLike)
+
+
+@dataclass(frozen=True)
+class Finding(Generic[R]):
+    """Reasons of one kind, which share their advice, and the failures that probably follow from them."""
+
+    reasons: list[R]
+    consequences: list[R] = field(default_factory=list)
+
+    @property
+    def is_warning(self) -> bool:
+        return self.reasons[0].severity is Severity.WARNING
+
+
+def arrange_findings(reasons: Iterable[R]) -> list[Finding[R]]:
+    """Return the findings of one disaster or check: the backup's failures, the other failures, then the warnings."""
+    findings: dict[tuple[str, Severity, str], Finding[R]] = {}
+    for reason in sorted((each for each in reasons if each.id not in INHERENT_CAUSES), key=_report_order):
+        explaining = (each for each in findings.values() if any(_explains(one, reason) for one in each.reasons))
+        if cause := next(explaining, None):
+            cause.consequences.append(reason)
+        else:
+            findings.setdefault((_kind(reason), reason.severity, reason.advice), Finding([])).reasons.append(reason)
+    return list(findings.values())
+
+
+def pair_with_causes(reasons: Iterable[R]) -> Iterator[tuple[R, R | None]]:
+    """Yield each reason in report order, with the reason that it probably follows from, if any."""
+    for finding in arrange_findings(reasons):
+        yield from ((each, None) for each in finding.reasons)
+        yield from ((each, finding.reasons[-1]) for each in finding.consequences)
+
+
+def _kind(reason: ReasonLike) -> str:
+    """Return the reason's id. A service that lacks its image has the causes and consequences of a lost image."""
+    lacks_image = reason.id in _SERVICE_FAILURES and reason.advice == MISSING_IMAGE_ADVICE
+    return Cause.IMAGE_LOST.value if lacks_image else reason.id
+
+
+def _report_order(reason: ReasonLike) -> tuple[int, ...]:
+    return (
+        reason.severity is Severity.WARNING,
+        reason.at_fault != "backup",
+        causal_rank(_kind(reason)),
+        reason.id != Cause.IMAGE_LOST,  # the registry comes before the tasks that pull from it
+        reason.advice not in _DIAGNOSES,
+    )
+
+
+def _explains(cause: ReasonLike, effect: ReasonLike) -> bool:
+    if effect.severity is Severity.WARNING:
+        return False
+    if cause.id in _SERVICE_FAILURES and effect.advice in _DIAGNOSES:  # each service's own diagnosis stays in view
+        return False
+    is_same_kind = (cause.id, cause.at_fault, cause.advice) == (effect.id, effect.at_fault, effect.advice)
+    are_separate_mistakes = {cause.at_fault, effect.at_fault} == {"backup", "restore"}
+    if is_same_kind or are_separate_mistakes:
+        return False
+    same_subject = bool(cause.subject) and cause.subject == effect.subject
+    return can_lead_to(_kind(cause), _kind(effect), same_subject=same_subject)
