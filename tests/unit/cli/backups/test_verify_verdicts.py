@@ -155,7 +155,11 @@ def test_findings_survive_a_later_lab_failure(
     monkeypatch.setattr(pytest, "main", run_scenario)
     assert main(["verify", FREE_SUBNET, backup]) == ExitStatus.LAB_BROKE
     out = capsys.readouterr().out
-    assert out.splitlines()[-2:] == ["✗ secret tls was not restored", "? the lab broke: connection lost"]
+    assert out.splitlines()[-3:] == [
+        "✗ secret tls was not restored",
+        "? the lab broke: connection lost",
+        f"  advice for objects-lost: {Cause.OBJECTS_LOST.advice}",
+    ]
     assert "packets" not in out, "the lab broke before its traffic was measured"
     assert "recorded" in (tmp_path / "reports/observations.json").read_text()
 
