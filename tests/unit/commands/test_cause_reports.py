@@ -9,6 +9,7 @@ import pytest
 
 from fakes.drilled.upgrades import MOVES, VERSIONS, decide_outcome, step, successful_upgrade
 from fakes.fault_trials import GOOD_BACKUP, HARMLESS_FAILED_BACKUP, STOPPED, recording, trial
+from nightly.faults.cases import load_cases
 from swarmdrill._internal.base.messages import quoted
 from swarmdrill._internal.cli.backups.verify_in_lab import _with_lab_results
 from swarmdrill._internal.commands.certify.certificate.explanation import explain_findings
@@ -155,3 +156,10 @@ def test_verify_leads_with_the_cause():
         "  likely consequence: no task",
         f"  advice for nodes-lost: {Cause.NODES_LOST.advice}",
     ]
+
+
+def test_what_an_unsafe_restore_stopped_is_the_cause_of_the_outage():
+    report = fault_report(load_cases()["restore-deletes-first"].read_recording())
+    (finding,) = (finding for each in report.trials for finding in each.findings)
+    assert finding.text.endswith("Docker stopped on manager1")
+    assert [each.partition(":")[0] for each in finding.consequences] == ["no-leader", "not-serving"]

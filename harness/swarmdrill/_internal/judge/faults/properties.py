@@ -246,8 +246,8 @@ def _check_swarm_untouched(failed_restore: RestoreObservation) -> PropertyResult
     ignoring_exit_status = replace(failed_restore, steps=replace(failed_restore.steps, failures=()))
     swarm = runs.assess_restore(ignoring_exit_status, runs.LIVE_GENERATION_ONLY)
     evidence = (*failed_restore.steps.failures, *failed_restore.steps.output)
-    # `stopped` describes the engines and services that the restore was seen to stop.
-    outages = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in failed_restore.stopped)
+    # `stopped` describes the engines and services that the restore was seen to stop. They explain other outages.
+    outages = (Reason(Cause.ENGINE_LEFT_STOPPED, quoted(each), evidence=evidence) for each in failed_restore.stopped)
     return _judge_assessment(
         replace(swarm, failures=(*outages, *swarm.failures)),
         Cause.UNSAFE_RESTORE,
