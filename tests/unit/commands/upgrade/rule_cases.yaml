@@ -210,6 +210,13 @@ swarm-cronjob-api:
   - {to: 25.0.0, image: crazymax/swarm-cronjob:1.12.0, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}
   - {to: 24.0.9}
   - {image: crazymax/swarm-cronjob:1.13.0}
+telegraf-api:
+  - warning
+  - {to: 29.0.1, image: telegraf:1.36.4-alpine, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}
+  - {to: 28.5.2}
+  - {image: telegraf:1.37.0-alpine}
+  - {volumes: []}
+  - {daemon: {min-api-version: '1.24'}}
 watchtower-api:
   - error
   - {to: 29.3.0, image: containrrr/watchtower, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}

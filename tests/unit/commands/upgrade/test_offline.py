@@ -100,6 +100,7 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=29.0.0 --stack=old.yaml --rules=replace.toml", 0, "Nothing is certain"),
         # Only the target engine itself can validate a daemon.json, so without it the check is incomplete.
         ("--to=29.0.0 --stack=old.yaml --daemon-json=api.json", 3, "could not run: daemon-json"),
+        ("--to=29.0.0 --daemon-json=api.json", 3, "only known problems were checked"),
         ("--to=29.0.0 --daemon-json=nft.json", 1, "✗ all nodes (nftables-backend"),
         # The minimum API is 1.44 from Docker 29.0, and 1.40 from 29.3. Offline, a client can fail but never pass.
         ("--to=29.2.1 --api-client=ci=1.41", 1, "rejects ci=1.41"),

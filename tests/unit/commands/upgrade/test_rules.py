@@ -170,6 +170,28 @@ def test_rule_matches_its_other_forms(rule, setup, expected, tmp_path):
     assert check_rule(tmp_path, rule, parse_mapping(setup)) == [expected]
 
 
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ("image: telegraf:1.36.3", ["telegraf-api"]),
+        ("image: telegraf", ["telegraf-api"]),
+        ("image: telegraf:1.36.3, volumes: [], environment: ['DOCKER_HOST=tcp://proxy:2375']", ["telegraf-api"]),
+        ("image: telegraf:1.37.0", []),
+        ("image: telegraf:1.20.0, nodes: [24.0.9], to: 25.0.5", ["docker-socket-api"]),
+        ("image: telegraf:1.37.0, nodes: [24.0.9], to: 25.0.5", []),
+        ("image: swarmpit/agent", ["docker-socket-api"]),
+        ("image: swarmpit/agent, environment: [DOCKER_API_VERSION=1.41]", ["fixed-api-version"]),
+        ("image: swarmpit/agent, environment: [DOCKER_API_VERSION=1.44]", []),
+        # An unknown client may ignore the variable.
+        ("image: team/agent, environment: [DOCKER_API_VERSION=1.44]", ["docker-socket-api"]),
+    ],
+)
+def test_the_general_api_warning_is_only_for_clients_that_no_other_rule_decides(change, expected, tmp_path):
+    setup = parse_mapping(f"to: 29.1.3, {DOCKER_SOCKET_MOUNT}") | parse_mapping(change)
+    rules = ("docker-socket-api", "fixed-api-version", "telegraf-api")
+    assert [rule for rule in rules if check_rule(tmp_path, rule, setup)] == expected
+
+
 @pytest.mark.parametrize("target", ["23.0.6", "24.0.9", "25.0.5", "26.1.5", "27.5.1", "28.5.2", "29.9.0"])
 def test_an_ordinary_stack_gets_few_warnings_on_the_last_release_of_a_series(target, tmp_path):
     """The rules must not be noisy: a typical proxy and web service match only those in `expected_by_target`."""

@@ -122,7 +122,8 @@ def run_checks(
             results += _check_with_engine(target, daemon_text, api_clients, settings)
         else:
             why = message(
-                "not checked: this needs the target engine; rehearse with --from, or pass its packages as --to"
+                "only known problems were checked; a full check needs the target engine: "
+                "rehearse with --from, or pass its packages as --to"
             )
             results += check_without_engine(target, daemon_config, api_clients, why, rules.default_min_api(target))
     return results
