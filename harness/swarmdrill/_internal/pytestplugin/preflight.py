@@ -46,7 +46,7 @@ def check_host(settings: Settings, *, lab_count: int) -> None:
         return
     provider.require_room(lab_count * settings.machines)
     require_disk_size(provider, settings)
-    if settings.subnet != "auto":
+    if not subnets.is_auto(settings.subnet):
         subnets.validate_subnet(settings.subnet, provider.host, settings.origin["subnet"])
     prepare_engine(provider, release)
 

@@ -12,7 +12,6 @@ from fakes.simulator.docker.client import Refused
 from fakes.simulator.files import File
 from fakes.simulator.handlers import Command, Handlers
 from fakes.simulator.state_directory import SWARM
-from swarmdrill._internal.cli.backups import verify_in_lab
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 
 BACKUP = Path("backup/manager1")
@@ -27,7 +26,6 @@ class RealBackup:
         self._created_at: dict[str, float] = {}  # when the files of each directory were unpacked
         project.patch.setattr(Containers, "require", lambda _: None)
         project.patch.setattr(Containers, "storage_directories", lambda _: [project.directory])
-        project.patch.setattr(verify_in_lab, "choose_subnet", lambda *_: "10.9.9.0/24")
         project.patch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=10**11))
         project.provider.host.docker = self._run_on_host
         handlers = project.handlers

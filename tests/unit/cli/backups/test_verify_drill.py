@@ -13,7 +13,6 @@ import pytest
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import launcher
-from swarmdrill._internal.cli.backups import verify_in_lab
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.verify.drill import disk_space, request
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
@@ -61,7 +60,6 @@ def lab(tmp_path, monkeypatch):
     monkeypatch.setattr(Containers, "require", lambda _: None)
     monkeypatch.setattr(Containers, "storage_directories", lambda _: [tmp_path])
     monkeypatch.setattr(request.ImageSources, "source_of", lambda *_: Source.BUILT_IN)
-    monkeypatch.setattr(verify_in_lab, "choose_subnet", lambda *_: "10.9.9.0/24")
     monkeypatch.setattr(disk_space.shutil, "disk_usage", lambda _: SimpleNamespace(free=10**11))
     monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path / "state"))
     return lab

@@ -41,3 +41,23 @@ def test_full_tunnel_allows_a_requested_subnet() -> None:
 def test_refusal_names_the_route(requested: str) -> None:
     with pytest.raises(UsageProblem, match=r"10\.0\.0\.0/8 dev tun0"):
         claim(requested, [*ALL_PRIVATE, "198.18.0.0/15"])
+
+
+@pytest.mark.parametrize(
+    ("production", "expected"),
+    [
+        (["10.0.0.1", "fd00::1", "manager1", ""], "10.213.1.0/24"),
+        (["10.213.1.11", "10.213.2.11", "10.213.2.12"], "10.213.3.0/24"),
+    ],
+)
+def test_lab_for_a_real_backup_survives_losing_the_race_for_a_subnet(production, expected):
+    routes = []
+    host = Host("this host", "docker", "unix:///nowhere", lambda *_, **__: ProgramResult(0, json.dumps(routes), "", 0))
+
+    def claim_after_another_lab(subnet):
+        routes.append({"dst": "10.213.0.0/24"})
+        return "network", subnets.claim_subnet(subnet, lambda _: None, host, in_use_error="overlap")
+
+    requested = subnets.auto_avoiding(production)
+    assert subnets.is_auto(requested)
+    assert subnets.claim_network(requested, claim_after_another_lab, host) == ("network", expected)

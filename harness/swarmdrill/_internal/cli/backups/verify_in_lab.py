@@ -1,7 +1,6 @@
 """Restore a backup in a lab for `swarmdrill verify`. This module is separate because it takes over a second to load."""
 
 import argparse
-import secrets
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -17,7 +16,7 @@ from swarmdrill._internal.commands.verify.report import BackupVerdict, Verificat
 from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
 from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.recording import write_recordings
-from swarmdrill._internal.lab.machines import daemon_json, registry, subnets
+from swarmdrill._internal.lab.machines import daemon_json, subnets
 from swarmdrill._internal.pipeline.job import Job
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
 
@@ -113,14 +112,10 @@ def single_use_settings(settings: Settings, addresses: Sequence[str]) -> Setting
 
 
 def choose_subnet(settings: Settings, addresses: Sequence[str]) -> str:
-    """Return a subnet without any of the backup's addresses. It is random, because other runs may be choosing too."""
-    if settings.subnet != "auto":
-        if overlaps_lab_networks(settings.subnet, addresses):
-            raise UsageProblem(
-                message("a backed-up manager has an address in {subnet}: choose another subnet", subnet=settings.subnet)
-            )
-        return settings.subnet
-    free = [str(each) for each in subnets.free_subnets(registry.selected_provider(settings).host)]
-    if usable := [each for each in free if not overlaps_lab_networks(each, addresses)]:
-        return secrets.choice(usable)
-    raise UsageProblem(message("this host has routes for all candidate lab subnets: specify a free /24 with --subnet"))
+    """Return a `subnet` setting that keeps the lab away from the backup's addresses."""
+    if subnets.is_auto(settings.subnet):
+        return subnets.auto_avoiding(addresses)
+    if overlaps_lab_networks(settings.subnet, addresses):
+        text = message("a backed-up manager has an address in {subnet}: choose another subnet", subnet=settings.subnet)
+        raise UsageProblem(text)
+    return settings.subnet

@@ -1,6 +1,7 @@
 """Create a lab's network, its SSH key, and its plan: the machines that the Vagrantfile will boot."""
 
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -10,7 +11,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.host import api_versions
 from swarmdrill._internal.host.host import AUTO
-from swarmdrill._internal.lab.machines import daemon_json, registry
+from swarmdrill._internal.lab.machines import daemon_json, registry, subnets
 from swarmdrill._internal.lab.machines.build import releases
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 from swarmdrill._internal.lab.machines.capabilities import ENGINE_CHANGE
@@ -40,7 +41,8 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
     image_or_box = prepare_engine(provider, release)
     client_image = _prepare_client_image(settings, provider, release)
     lab.directory.mkdir(parents=True, exist_ok=True)
-    network, subnet = provider.claim_network(lab.id, lab.directory, settings.subnet)
+    claim = partial(provider.claim_network, lab.id, lab.directory)
+    network, subnet = subnets.claim_network(settings.subnet, claim, provider.host)
     options = dict(provider.machine_options(lab.id, lab.directory, image_or_box))
     if options.get("disk") and not lab.belongs_to_trainee:  # a class has its own limits
         disk_bytes = choose_disk_bytes(provider, settings)

@@ -2,7 +2,8 @@
 
 import ipaddress
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 
 from swarmdrill._internal.base import programs
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
@@ -17,6 +18,40 @@ POOL = ipaddress.IPv4Network("10.213.0.0/16")
 _FALLBACK_POOLS = tuple(map(ipaddress.IPv4Network, ("172.29.0.0/16", "192.168.224.0/19", "198.19.0.0/16")))
 # A wider route only replaces the default one, like a full tunnel's 0.0.0.0/1 and 128.0.0.0/1.
 _WIDEST_NETWORK_PREFIX = 8
+_EXCEPT = ",not:"  # precedes each subnet that an automatic choice must avoid, as in `auto,not:10.213.0.0/24`
+
+
+class SubnetTaken(UsageProblem):
+    """The host, or another lab, already uses the requested subnet."""
+
+
+def auto_avoiding(addresses: Iterable[str]) -> str:
+    """Return a value of the `subnet` setting that asks for any free subnet without these addresses."""
+    avoided = set()
+    for address in addresses:
+        with suppress(ValueError):  # only an IPv4 address can collide
+            avoided.add(ipaddress.IPv4Network(f"{address}/24", strict=False))
+    in_pools = (each for each in sorted(avoided) if any(map(each.overlaps, (POOL, *_FALLBACK_POOLS))))
+    return _EXCEPT.join(["auto", *map(str, in_pools)])
+
+
+def is_auto(requested: str) -> bool:
+    return requested.partition(_EXCEPT)[0] == "auto"
+
+
+def claim_network(requested: str, claim: Callable[[str], tuple[str, str]], host: Host) -> tuple[str, str]:
+    """Resolve the `subnet` setting with a provider's `claim`, which knows only "auto" and single subnets.
+
+    Choosing and claiming are one step, because another lab can take a free subnet at any time.
+    """
+    _, *avoided = requested.split(_EXCEPT)
+    if not avoided:
+        return claim(requested)
+    for candidate in map(str, free_subnets(host)):
+        if candidate not in avoided:
+            with suppress(SubnetTaken):
+                return claim(candidate)
+    raise UsageProblem(message("this host has routes for all candidate lab subnets: specify a free /24 with --subnet"))
 
 
 def validate_subnet(text: str, host: Host, option_name: str = "--subnet") -> ipaddress.IPv4Network:
@@ -36,7 +71,7 @@ def validate_subnet(text: str, host: Host, option_name: str = "--subnet") -> ipa
             origin=option_name,
             text=text,
         )
-        raise UsageProblem(reason)
+        raise SubnetTaken(reason)
     return subnet
 
 
@@ -70,7 +105,8 @@ def claim_subnet(requested: str, create: Callable[[str], None], host: Host, *, i
         except ClientFailed as problem:
             if requested != "auto":
                 text = message("--subnet {asked}: {said}; choose another or auto", asked=requested, said=problem.stderr)
-                raise UsageProblem(text) from None
+                error_class = SubnetTaken if in_use_error in problem.stderr else UsageProblem
+                raise error_class(text) from None
             if in_use_error not in problem.stderr:
                 raise
         else:
