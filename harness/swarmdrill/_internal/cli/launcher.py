@@ -24,7 +24,8 @@ from swarmdrill._internal.reports import owned_files
 
 JOB_SCENARIOS_DIRECTORY = locations.INTERNAL_DIRECTORY / "pytestplugin" / "jobs"
 _LOAD_JOB_PLUGIN = "-pswarmdrill._internal.pytestplugin.jobs.channel"
-_QUIET_OPTIONS = ("-qq", "-rN", "--disable-warnings")
+# That plugin runs five full garbage collections at the end, only to produce warnings.
+_QUIET_OPTIONS = ("-qq", "-rN", "--disable-warnings", "-pno:unraisableexception")
 
 
 class PluginRegistration:

@@ -102,7 +102,8 @@ class SshConnection:
 
         Does nothing if the tunnel is open, and reopens it after a lost connection.
         """
-        _run_coroutine(self._forward(local, remote))
+        if not (self.is_connected and local in self._tunnels):  # every poll gets here, so spare the thread switch
+            _run_coroutine(self._forward(local, remote))
 
     @property
     def is_connected(self) -> bool:

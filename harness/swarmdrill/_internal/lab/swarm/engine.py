@@ -77,6 +77,8 @@ class Engine:
         self._directory_fd: int | None = None  # of `_client_directory`; opened only if `_socket` needs a shorter path
         self._is_closed_permanently = False
         self._tunnel_lock = Lock()
+        self._api = http_client.ConnectionPool()
+        self._metrics = http_client.ConnectionPool()
 
     @property
     def name(self) -> str:
@@ -107,7 +109,7 @@ class Engine:
         socket = self._socket.with_name(_METRICS_SOCKET_NAME)
         self._shell.remote.forward_socket(socket, _METRICS_SOCKET)
         try:
-            metrics = http_client.get_text(socket, "/metrics", timeout=self._scaled_timeout(timeout))
+            metrics = self._metrics.get_text(socket, "/metrics", timeout=self._scaled_timeout(timeout))
         except http_client.NoAnswer:
             return True
         return _NOT_LEADER_METRIC not in metrics
@@ -147,7 +149,7 @@ class Engine:
         started = time.monotonic()
         try:
             if body is None:
-                response = http_client.get(self._socket, resource, timeout=limit)
+                response = self._api.get(self._socket, resource, timeout=limit)
             else:
                 response = http_client.post(self._socket, resource, body, timeout=limit)
             if response.error:
@@ -303,6 +305,8 @@ class Engine:
 
     def close(self) -> None:
         """Remove this process's files for the tunnel. The next call recreates them."""
+        self._api.close()
+        self._metrics.close()
         with self._tunnel_lock:
             if self._directory_fd is not None:
                 os.close(self._directory_fd)

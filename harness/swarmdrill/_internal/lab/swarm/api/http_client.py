@@ -1,10 +1,13 @@
-"""Send single HTTP requests to the Docker Engine API, over a Unix socket or through a docker context."""
+"""Send HTTP requests to the Docker Engine API, over a Unix socket or through a docker context."""
 
+import gzip
 import json
+import re
 import socket
 import time
-from collections.abc import Iterator
-from contextlib import closing
+import zlib
+from collections.abc import Iterator, Mapping
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPException, HTTPResponse
 from pathlib import Path
@@ -13,6 +16,8 @@ from typing import Any
 from swarmdrill._internal.base import programs
 
 CHUNK_BYTES = 1 << 20
+# Docker 25 closes its idle connections when it begins to shut down. An older engine may go on answering on them.
+_OLDEST_REUSABLE_API = (1, 44)
 
 
 class NoAnswer(Exception):
@@ -65,29 +70,80 @@ class _DialStdioConnection(HTTPConnection):
         return (stderr or "").strip()
 
 
+class ConnectionPool:
+    """Keeps the connections to one Unix socket open. Opening one through SSH costs more than a request. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._idle: list[HTTPConnection] = []
+
+    def get(self, socket_path: Path, resource: str, *, timeout: float) -> ApiResponse:
+        """GET a resource such as `/nodes` in the newest API version, within `timeout` seconds. Raises NoAnswer."""
+        return _parse(*self._fetch(socket_path, resource, timeout, {}))
+
+    def get_text(self, socket_path: Path, resource: str, *, timeout: float) -> str:
+        """GET a resource that is not JSON, such as `/metrics`, within `timeout` seconds. Raises NoAnswer."""
+        return self._fetch(socket_path, resource, timeout, {"Accept-Encoding": "gzip"})[1].decode(errors="replace")
+
+    def close(self) -> None:
+        while connection := self._take_idle():
+            connection.close()
+
+    def _take_idle(self) -> HTTPConnection | None:
+        with suppress(IndexError):
+            return self._idle.pop()
+        return None
+
+    def _fetch(
+        self, socket_path: Path, resource: str, timeout: float, headers: Mapping[str, str]
+    ) -> tuple[HTTPResponse, bytes]:
+        deadline = time.monotonic() + timeout
+        if connection := self._take_idle():
+            connection.timeout = timeout
+            connection.sock.settimeout(timeout)
+            try:
+                return self._fetch_and_keep(connection, resource, headers)
+            except ResponseTimeout:
+                raise
+            except NoAnswer:  # the daemon may have restarted since; only a new connection can tell
+                self.close()
+                timeout = deadline - time.monotonic()
+        if timeout <= 0:
+            raise ResponseTimeout("timed out")
+        return self._fetch_and_keep(_UnixConnection(socket_path, timeout), resource, headers)
+
+    def _fetch_and_keep(
+        self, connection: HTTPConnection, resource: str, headers: Mapping[str, str]
+    ) -> tuple[HTTPResponse, bytes]:
+        try:
+            response, content = _exchange(connection, resource, headers=headers)
+        except BaseException:
+            connection.close()  # a late response must not pass for that of the next request
+            raise
+        api_version = tuple(map(int, re.findall(r"\d+", response.getheader("Api-Version", ""))))
+        if connection.sock and (not api_version or api_version >= _OLDEST_REUSABLE_API):
+            self._idle.append(connection)
+        else:
+            connection.close()
+        return response, content
+
+
 def get(socket_path: Path, resource: str, *, timeout: float) -> ApiResponse:
-    """GET a resource such as `/nodes` in the newest API version, within `timeout` seconds in all. Raises NoAnswer."""
-    with closing(_UnixConnection(socket_path, timeout)) as connection:
-        return _request(connection, resource)
+    """Like `ConnectionPool.get`, for a single request."""
+    with closing(ConnectionPool()) as pool:
+        return pool.get(socket_path, resource, timeout=timeout)
 
 
 def post(socket_path: Path, resource: str, document: object, *, timeout: float) -> ApiResponse:
     """POST a JSON document to a resource, within `timeout` seconds in all. Raises NoAnswer."""
     with closing(_UnixConnection(socket_path, timeout)) as connection:
-        return _request(connection, resource, json.dumps(document))
-
-
-def get_text(socket_path: Path, resource: str, *, timeout: float) -> str:
-    """GET a resource that is not JSON, such as `/metrics`, within `timeout` seconds in all. Raises NoAnswer."""
-    with closing(_UnixConnection(socket_path, timeout)) as connection:
-        return _exchange(connection, resource)[1].decode(errors="replace")
+        return _parse(*_exchange(connection, resource, json.dumps(document), {"Content-Type": "application/json"}))
 
 
 def get_by_context(client: str, context: str, resource: str, *, timeout: float) -> ApiResponse:
     """Like `get`, through `context` with the docker executable `client`. Raises NoAnswer with the client's error."""
     connection = _DialStdioConnection(client, context, timeout)
     try:
-        response = _request(connection, resource)
+        response = _parse(*_exchange(connection, resource))
     except NoAnswer as problem:
         raise type(problem)(connection.close_and_read_stderr() or str(problem)) from None
     connection.close_and_read_stderr()
@@ -107,28 +163,27 @@ def _read_chunks(response: HTTPResponse, sock: socket.socket, deadline: float) -
         yield chunk
 
 
-def _request(connection: HTTPConnection, resource: str, body: str | None = None) -> ApiResponse:
-    status, content = _exchange(connection, resource, body)
+def _parse(response: HTTPResponse, content: bytes) -> ApiResponse:
     try:
         document = json.loads(content)
     except ValueError as problem:  # for example, the response was cut off
         raise NoAnswer(str(problem)) from None
-    return ApiResponse(document) if status < 400 else ApiResponse(None, error=str(document["message"]))
+    return ApiResponse(document) if response.status < 400 else ApiResponse(None, error=str(document["message"]))
 
 
-def _exchange(connection: HTTPConnection, resource: str, body: str | None = None) -> tuple[int, bytes]:
-    """GET `resource`, or POST `body` to it. Return the response's status and content. Raises NoAnswer."""
+def _exchange(
+    connection: HTTPConnection, resource: str, body: str | None = None, headers: Mapping[str, str] | None = None
+) -> tuple[HTTPResponse, bytes]:
+    """GET `resource`, or POST `body` to it. Return the response and its content. Raises NoAnswer."""
     deadline = time.monotonic() + (connection.timeout or 0)
     try:
-        if body is None:
-            connection.request("GET", resource)
-        else:
-            connection.request("POST", resource, body, {"Content-Type": "application/json"})
+        connection.request("GET" if body is None else "POST", resource, body, headers or {})
         # Keep the socket: `getresponse` clears this attribute if the daemon will close the connection.
         sock = connection.sock
-        response = connection.getresponse()
-        return response.status, b"".join(_read_chunks(response, sock, deadline))
+        with connection.getresponse() as response:
+            content = b"".join(_read_chunks(response, sock, deadline))
+        return response, gzip.decompress(content) if response.getheader("Content-Encoding") == "gzip" else content
     except TimeoutError as problem:
         raise ResponseTimeout(str(problem)) from None
-    except (OSError, HTTPException, ValueError) as problem:
+    except (OSError, HTTPException, ValueError, EOFError, zlib.error) as problem:
         raise NoAnswer(str(problem) or type(problem).__name__) from None
