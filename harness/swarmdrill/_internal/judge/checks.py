@@ -159,13 +159,23 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
             continue
         machines_that_may_heal = probe.problems.keys() - lost_machines
         needs_lost_machine = bool(lost_machines) and probe.good + len(machines_that_may_heal) < probe.wanted
-        cannot_recover = needs_lost_machine or is_swarm_beyond_recovery
+        has_started = not swarm_failures and probe.good + probe.wrong >= probe.wanted
+        lacks_data = has_started and _has_store_that_stays_empty(baseline, now)
+        cannot_recover = needs_lost_machine or is_swarm_beyond_recovery or lacks_data
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
             for machine, problem in probe.problems.items()
         ]
         text = message("The probe {probe} fails: {details:;}", probe=name, details=details[:3])
         yield Reason(Cause.NOT_SERVING, text, subject=name, final_after=SETTLE_SECONDS if cannot_recover else None)
+
+
+def _has_store_that_stays_empty(baseline: Baseline, now: Observation) -> bool:
+    """Whether a store is empty, and no job or additional service is at work that might still fill it."""
+    servers = {name for name, each in (baseline.seen.services or {}).items() if each.running and not each.completed}
+    if any(each.running for name, each in (now.services or {}).items() if name not in servers):
+        return False
+    return any(each.cause is Cause.DATA_EMPTY for each in assess(baseline, now, (check_data,)).failures)
 
 
 def check_discovery(_: Baseline, now: Observation) -> Findings:

@@ -119,6 +119,7 @@ class ProbeResult:
     good: int  # the number of passing responses
     wanted: int  # the number of them that is required
     problems: Mapping[str, Text] = field(default_factory=dict)  # by machine
+    wrong: int = field(default=0, kw_only=True)  # how many of the problems are wrong answers from a working server
 
 
 @dataclass(frozen=True)

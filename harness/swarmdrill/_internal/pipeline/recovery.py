@@ -116,7 +116,7 @@ def wait_until_deployed(
 
     def pause_after(services: Collection[Service]) -> float:
         if any(len(each.running) < each.wanted for each in services):
-            return 0  # tasks are still starting; later they only have to stay up, which needs fewer polls
+            return 1  # seeing a start late costs no time, because a task's age comes from its container
         return min(seconds_until_stable(services, STABLE_SECONDS), STABILITY_POLL_SECONDS)
 
     seconds = RECOVERY_SECONDS + STABLE_SECONDS + stable_for
@@ -156,10 +156,12 @@ def check_recovery(
     seconds: float = RECOVERY_SECONDS,
     on_observation: Callable[[Observation], None] = lambda _: None,
     reported_keys: Collection[str] = (),
+    conclusive_keys: Collection[str] = (),
 ) -> Checkpoint:
     """Wait until the `checks` pass or time runs out, and add the result to the journal as a checkpoint.
 
     `reported_keys` identifies failures that are already reported. The wait does not expect them to go away.
+    `conclusive_keys` identifies those that have already lasted long enough.
     Raises LabBroken if nothing failed but a check lacks data.
     """
     if checks == judge_checks.ALL_CHECKS:
@@ -168,7 +170,14 @@ def check_recovery(
         baseline = replace(baseline, stable_seconds=baseline.stable_seconds + extra_seconds)
         seconds += extra_seconds
     checkpoint = wait_for_recovery(
-        stage, observer, baseline, checks, seconds=seconds, on_observation=on_observation, reported_keys=reported_keys
+        stage,
+        observer,
+        baseline,
+        checks,
+        seconds=seconds,
+        on_observation=on_observation,
+        reported_keys=reported_keys,
+        conclusive_keys=conclusive_keys,
     )
     context.journal.checkpoints.append(checkpoint)
     result = checkpoint.assess()

@@ -43,6 +43,7 @@ def find_changes(
     replaced_machines: Collection[str] = (),
     *,
     seconds: float = RECOVERY_SECONDS,
+    conclusive_keys: Collection[str] = (),
 ) -> Iterator[Reason]:
     """Yield each way in which the swarm differs from `before`. Replaced machines may have new node ids.
 
@@ -54,7 +55,8 @@ def find_changes(
     marks = tuple(each.name for each in context.monitor.timed_writes)
     expected = replace(deployment.baseline, state=before, marks=marks)  # what the swarm must contain
     baseline = Baseline(expected, data=context.data_tracker.baseline)  # that, plus the data in its volumes
-    checkpoint = check_recovery(context, stage, create_observer(deployment, time.time()), baseline, seconds=seconds)
+    observer = create_observer(deployment, time.time())
+    checkpoint = check_recovery(context, stage, observer, baseline, seconds=seconds, conclusive_keys=conclusive_keys)
     yield from checkpoint.assess().failures
     after = checkpoint.observation.state or read_objects(context)  # read again if the last observation has none
     yield from map(difference_finding, find_new_members(before, after, replaced_machines))

@@ -211,7 +211,8 @@ def _run_steps(
             step = _run_step(installer, deployment, move, machines, engine, results=results)
             if step.problem:  # a node did not recover, so the node list may be unreadable
                 with suppress(ConditionNotMet):  # the step already reports that outage
-                    step = replace(step, members=membership.describe_misnamed_nodes())
+                    if current_leader(cluster):
+                        step = replace(step, members=membership.describe_misnamed_nodes())
             else:  # record any changes to the swarm's members and to the ingress network's
                 step = replace(step, members=membership.describe_misnamed_nodes())
                 step = replace(step, ingress=membership.describe_missing_ingress(machines))
@@ -311,9 +312,12 @@ def _compare_with_baseline(
     unbalanced: list[str] = []
     # Wait only briefly if the last step failed, because that step has already waited until the deadline.
     seconds = 2 * SETTLE_SECONDS if _has_last_step_failed(results) else RECOVERY_SECONDS
+    known = {each.key for each in results.notes.step_failures.get(len(results.steps), ()) if each.final_after}
     try:
         with trace.step("compare the swarm with the baseline"):
-            results.changes += comparison.find_changes(deployment, restore_point.state, seconds=seconds)
+            results.changes += comparison.find_changes(
+                deployment, restore_point.state, seconds=seconds, conclusive_keys=known
+            )
             results.changes += comparison.find_lost_volumes(cluster, cluster_volumes)
         is_complete = True
         unbalanced = comparison.unbalanced_services(placements, comparison.read_placements(cluster))

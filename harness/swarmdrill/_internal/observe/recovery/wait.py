@@ -42,13 +42,16 @@ def wait_for_recovery(
     seconds: float = RECOVERY_SECONDS,
     on_observation: Callable[[Observation], None] = lambda _: None,
     reported_keys: Collection[str] = (),
+    conclusive_keys: Collection[str] = (),
 ) -> Checkpoint:
     """Observe until every check passes, the verdict is decided, or `seconds` (more on a slow host) have passed.
 
     A failed recovery is not an error: see the checkpoint's `assess()`. `reported_keys` has the `Reason.key` of each
     failure of severity LOSS that an earlier stage reported. The wait ends if only such failures remain.
+    `conclusive_keys` has those that the previous wait found conclusive, if nothing has acted on the swarm since.
     """
     poller = _RecoveryPoller(observer, baseline, checks, on_observation, reported_keys, started_at=time.monotonic())
+    poller.failing_since = dict.fromkeys(conclusive_keys, _NEVER)
     try:
         observation = observer.cluster.wait(message("the swarm has recovered"), poller.poll, seconds=seconds)
         stopped_early = bool(assess(baseline, observation, checks).failures)  # done, although checks still fail
@@ -103,7 +106,8 @@ class _RecoveryPoller:
     pending_reason: Message = NO_MESSAGE  # why the wait continues
     had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
     is_almost_stable: bool = False  # whether the basic failures will end within seconds, unless a task exits
-    announced_services: set[str] = field(default_factory=set)
+    conclusive_at: float = _NEVER  # when all the failures in `failing_since` have lasted long enough
+    announced: set[str] = field(default_factory=set)  # the names of services, and the keys of other failures
 
     def poll(self) -> Answer[Observation]:
         """Return `Done` once the verdict cannot change.
@@ -111,10 +115,11 @@ class _RecoveryPoller:
         Judge a cheap, partial (basic) observation and, less often, a full one, which adds the slow tests.
         """
         # Poll sparingly, to leave the CPU to the recovering swarm.
-        if time.monotonic() - self.last_basic_observation_at < self.pause_seconds:
+        has_become_conclusive = self.last_basic_observation_at < self.conclusive_at <= time.monotonic()
+        if time.monotonic() - self.last_basic_observation_at < self.pause_seconds and not has_become_conclusive:
             return NotYet(self.pending_reason)
         observation, failures = self._observe_basics()
-        if not self._is_full_observation_due(failures):
+        if not has_become_conclusive and not self._is_full_observation_due(failures):
             self.pending_reason = join_messages((each.text for each in failures), if_empty=self.pending_reason)
             return NotYet(self.pending_reason)
         observation = self.observer.add_details(observation)
@@ -125,6 +130,7 @@ class _RecoveryPoller:
         self.pending_reason = join_messages(assessment.problems)  # failures, and required checks that could not run
         if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_losses(assessment):
             return Done(observation)
+        self._announce_conclusive_failures(assessment.failures)
         return NotYet(self.pending_reason)
 
     def finish_watching_tasks(self) -> Observation:
@@ -164,11 +170,24 @@ class _RecoveryPoller:
         """Show at once why a service keeps failing. The wait goes on: it may only lack a database that is starting."""
         for failure in failures:
             service = (observation.services or {}).get(failure.subject)
-            if not service or not service.failing or failure.final_after or failure.subject in self.announced_services:
+            if not service or not service.failing or failure.final_after or failure.subject in self.announced:
                 continue
             if is_crash_looping(service) or service.failing.state is TaskState.UNHEALTHY:
-                self.announced_services.add(failure.subject)
+                self.announced.add(failure.subject)
                 trace.notify(message("failing, but it may still recover"), failure.text)
+
+    def _announce_conclusive_failures(self, failures: Sequence[Reason]) -> None:
+        """Show the failures that need an operator, if the wait goes on for others that might make the verdict worse."""
+        now = self.last_basic_observation_at
+        if now < self.conclusive_at <= now + _ALMOST_STABLE_SECONDS:  # the summary is probably about to show them
+            return
+        for each in failures:
+            if each.final_after and each.key not in self.announced and self._conclusive_time(each) <= now:
+                self.announced.add(each.key)
+                trace.notify(message("failing, while other checks are still waiting"), each.text)
+
+    def _conclusive_time(self, failure: Reason) -> float:
+        return self.failing_since[failure.key] + self.observer.cluster.clock.seconds(failure.final_after or 0)
 
     def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
         """Whether a full observation is due: after an interval, or as soon as the basic failures have ended."""
@@ -205,10 +224,10 @@ class _RecoveryPoller:
 
     def _is_verdict_decided(self, assessment: Assessment) -> bool:
         """Update `failing_since`, and return whether the conclusive failures give the same verdict as all failures."""
-        scaled = self.observer.cluster.clock.seconds
         now = self.last_basic_observation_at
         needing_operator = [each for each in assessment.failures if each.final_after]  # the others may still heal
         self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in needing_operator}
-        if any(now - self.failing_since[each.key] < scaled(each.final_after or 0) for each in needing_operator):
+        self.conclusive_at = max(map(self._conclusive_time, needing_operator), default=_NEVER)
+        if now < self.conclusive_at:
             return False  # a failure is conclusive only once it has lasted for its `final_after` seconds
         return bool(needing_operator) and derive_verdict(needing_operator) is derive_verdict(assessment.failures)

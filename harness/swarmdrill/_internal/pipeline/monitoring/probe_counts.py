@@ -4,6 +4,7 @@ A probe is the user's test of a service. One with `{node}` in its URL is sent to
 `PROBE on NODE`. `required_responses` maps each probe's name to the number of nodes whose response must pass.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from urllib.parse import urlsplit
@@ -20,6 +21,8 @@ from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME
 from swarmdrill._internal.pipeline.stacks.substitutes import SSH_PORT
 
 _DEFAULT_PORTS = {"http": 80, "https": 443}
+# Errors from `ask-pages` and `exec_probe`. A server that is still starting refuses, stalls or answers 5xx instead.
+_WRONG_ANSWER = re.compile(r"^status [234]\d\d|^another answer|returned unexpected output$")
 
 
 def port_of(probe: Probe) -> int:
@@ -141,7 +144,8 @@ def probe_results(samples: Samples, required_responses: Mapping[str, int]) -> di
     for name, required in required_responses.items():
         by_node = _samples_by_node(latest, name)
         problems = {node: each.error for node, each in by_node.items() if not each.passed}
-        results[name] = ProbeResult(good=len(by_node) - len(problems), wanted=required, problems=problems)
+        wrong = sum(bool(_WRONG_ANSWER.search(each)) for each in problems.values())
+        results[name] = ProbeResult(good=len(by_node) - len(problems), wanted=required, problems=problems, wrong=wrong)
     return results
 
 
