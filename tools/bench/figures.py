@@ -27,6 +27,21 @@ class Figure:
     times: float = 1.0
 
 
+PLANTED_FAILURES = {
+    "paused": "a paused container",
+    "crashing": "a crash loop",
+    "empty": "an empty volume",
+    "stopped": "a stopped engine",
+}
+
+
+def _failure_figures(command: str) -> Iterable[Figure]:
+    passing = f"{command}, none"
+    yield Figure(passing, f"`{command}` without a failure")
+    for name, title in PLANTED_FAILURES.items():
+        yield Figure(f"{command}, {name}", f"`{command}` with {title}", against=passing, times=1.25)
+
+
 FIGURES = (
     Figure("up", "`vagrant up` until three managers form a swarm", slower=1.05),
     Figure("reset", "reset to an empty swarm between scenarios", slower=1.05),
@@ -57,6 +72,8 @@ FIGURES = (
     Figure("pass, released", "a passing `certify` at 2686207a"),
     Figure("early failure", "a failing `certify`: service scaled to 0", against="pass", times=1.3),
     Figure("late failure", "a failing `certify`: crash loop, excluding the 210 s deadline", against="pass", times=1.0),
+    *_failure_figures("certify"),
+    *_failure_figures("upgrade"),
     Figure("verify", "`swarmdrill verify` of three managers' archives"),
     Figure("verify, offline", "`swarmdrill verify --offline` of the same archives"),
     Figure("history", "`swarmdrill history` of 2,000 stored runs, one of them new"),

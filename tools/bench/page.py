@@ -50,6 +50,7 @@ PARTS = {
     Table("overhead", "--overhead"): "only a passing `certify`, against its procedure as a script",
     Table("faults", "--faults"): "only `certify --fault=all`, against one passing drill",
     Table("verdicts", "--verdicts"): "only the time to a verdict, against commit 2686207a",
+    Table("failures", "--failures"): "only a failing `certify` or `upgrade`, against the same drill when it passes",
     Table("stacks", "--stacks"): "only `init`, `certify --check` and a drill, with 3 and with 30 services",
     Table("scale", "--scale"): "only 1,000 services against 100, and 300 nights against 30; needs no lab",
     Table("imports", "--imports"): "only the plugin's import, against pytest's; needs no lab",
@@ -80,6 +81,8 @@ METHODS = {
     "faults": "One manager, one worker and a procedure that copies volumes without stopping Docker.",
     "verdicts": "Three managers. A passing drill watches tasks for 10 s after the deployment and after the restore, "
     "and for 2 s after each backup.",
+    "failures": "One manager, and [one web server with a volume](../tools/bench/failing/drill.yaml). A crash loop "
+    "keeps its deadline, so its time counts until the finding is shown.",
     "stacks": "The procedure is the one that `init` generates.",
     "hosts": "The hosts share the cores and have no network delay. `-k`, `--shard` and `--profile` add a collection "
     "pass to the start.",
