@@ -24,6 +24,7 @@ from swarmdrill._internal.commands.upgrade import comparison
 from swarmdrill._internal.commands.verify.drill.verdict import REAL_BACKUP_CHECKS
 from swarmdrill._internal.judge.attribution import DockerFailure, LabHealth
 from swarmdrill._internal.judge.checks import ALL_CHECKS, CHECKS_BY_ID, assess, check_id
+from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.judge.objects import find_backup_side_effects
 from swarmdrill._internal.judge.observation import Baseline, NetworkPath, ProbeResult, TaskRun, UnmanagedContainer
 from swarmdrill._internal.judge.reasons import Cause, Severity
@@ -34,6 +35,8 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_fo
 from swarmdrill._internal.pipeline import backup
 from swarmdrill._internal.pipeline.backup import findings_after_backup
 from swarmdrill._internal.pipeline.context import Deployment, Journal
+from swarmdrill._internal.pipeline.monitoring.monitor import Sample
+from swarmdrill._internal.pipeline.monitoring.probe_counts import probe_results
 
 # These causes come from step results, backup files and timings, not from observations of the swarm.
 CAUSES_NOT_IN_RECORDINGS = {
@@ -458,3 +461,68 @@ def test_unmanaged_container_fails_after_grace_period_and_deadline(healthy, cloc
     assert [each.cause for each in assessment.failures] == causes
     assert bool(assessment.problems) == bool(causes)
     assert ends_at <= clock.now - began_at < ends_at + 10  # simulated seconds
+
+
+@pytest.fixture(scope="module")
+def emptied():
+    """The last checkpoint of a drill whose services run, but one of whose volumes is empty."""
+    return load_recording("data-faults-volumes-lost").checkpoints[-1]
+
+
+@pytest.fixture
+def notices(monkeypatch):
+    texts = []
+    monkeypatch.setattr("swarmdrill._internal.base.trace.notify", lambda _, text: texts.append(text))
+    return texts
+
+
+def with_probe_error(observation, error):
+    return replace(observation, probes=probe_results({"page on manager1": [Sample(0, error)]}, {"page": 1}))
+
+
+@pytest.mark.parametrize(
+    ("error", "has_restore_job", "waits"),
+    [
+        ("status 404", False, False),
+        ("another answer: no orders", False, False),
+        ("status 404", True, True),
+        ("status 503", False, True),
+        ("Connection refused", False, True),
+    ],
+)
+def test_empty_volume_ends_the_wait_or_is_shown_during_it(emptied, clock, notices, error, has_restore_job, waits):
+    now, began_at = with_probe_error(emptied.observation, error), clock.now
+    if has_restore_job:
+        job = next(each for each in now.services.values() if each.running)
+        now = replace(now, services={**now.services, "restore": job})
+    failures = wait_for_recovery(NO_MESSAGE, fake_observer(lambda: now), emptied.baseline).assess().failures
+    assert {Cause.DATA_EMPTY, Cause.NOT_SERVING} <= {each.cause for each in failures}
+    assert (clock.now - began_at >= RECOVERY_SECONDS) is waits
+    if waits:
+        assert sorted(notices) == sorted(each.text for each in failures if each.final_after)
+
+
+def test_wrong_answers_with_intact_data_may_heal(healthy, clock, notices):
+    heals_at, failing = clock.now + 150, with_probe_error(healthy.observation, "status 404")
+    observer = fake_observer(lambda: failing if clock.now < heals_at else healthy.observation)
+    assert not wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess().problems
+    assert not notices
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_conclusive_failure_of_the_previous_wait_needs_no_time(clock, is_known):
+    failed, began_at = load_recording("stack-scaled-to-zero").checkpoints[-1], clock.now
+    keys = {each.key for each in failed.assess().failures} if is_known else ()
+    observer = fake_observer(lambda: failed.observation)
+    assert wait_for_recovery(NO_MESSAGE, observer, failed.baseline, conclusive_keys=keys).assess() == failed.assess()
+    assert clock.now - began_at == pytest.approx(0 if is_known else 10, abs=0.5)
+
+
+def test_crash_loop_is_shown_once_and_keeps_its_deadline(healthy, clock, notices):
+    services, began_at = healthy.observation.services, clock.now
+    web = services["app_web"]
+    web = replace(web, running=(), crashed=web.running * 2, failing=FailingTask("manager1", TaskState.KILLED))
+    now = replace(healthy.observation, services={**services, "app_web": web})
+    (failure,) = wait_for_recovery(NO_MESSAGE, fake_observer(lambda: now), healthy.baseline).assess().failures
+    assert notices == [failure.text]
+    assert clock.now - began_at >= RECOVERY_SECONDS
