@@ -1,5 +1,6 @@
 """Time a failing `certify` and `upgrade` against the same drill when it passes: `make bench ARGS=--failures`."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -31,7 +32,7 @@ _EVIDENCE = {
     "paused": "is paused",
     "crashing": "unknown format",
     "empty": "has lost all its data",
-    "stopped": "is not running on",
+    "stopped": "Docker (is not running|does not start)",
 }
 
 
@@ -59,7 +60,7 @@ def time_run(command: str, failure: str) -> float:
                 process.terminate()
     (directory / "output.txt").write_text(output, encoding="utf-8")
     expected_status = ExitStatus.GOOD if failure == "none" else ExitStatus.FAILED
-    if (not shown_at and process.returncode != expected_status) or _EVIDENCE.get(failure, "") not in output:
+    if (not shown_at and process.returncode != expected_status) or not re.search(_EVIDENCE.get(failure, ""), output):
         raise LabBroken(quoted(f"{directory.name}: unexpected result, exit status {process.returncode}\n{output}"))
     return (shown_at or time.monotonic()) - began
 

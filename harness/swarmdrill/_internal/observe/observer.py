@@ -60,14 +60,15 @@ _IGNORED_FIELDS = (
     IgnoredField("node", "Description", "is the machine's, which may be a new one"),
 )
 # Prints one line each: the time, 0 if dockerd runs, 0 if a Raft log (WAL) exists, and the path of a state directory
-# nested in the real one. The node certificate follows.
+# nested in the real one. The node certificate follows. It is polled, so it prefers builtins to programs.
 _HOST_SCRIPT = f"""
 echo "${{EPOCHREALTIME/,/.}}"
-pgrep -x dockerd >/dev/null || [ "$(systemctl is-active docker)" = activating ]; echo $?
+{{ read -r pid </run/docker.pid; read -r name <"/proc/$pid/comm"; }} 2>/dev/null
+[ "$name" = dockerd ] || pgrep -x dockerd >/dev/null || [ "$(systemctl is-active docker)" = activating ]; echo $?
 state={FIND_DATA_ROOT}/swarm
 compgen -G "$state/{WAL}/*.wal" >/dev/null; echo $?
-echo "$(find "$state" -mindepth 2 -maxdepth 7 -name docker-state.json -printf '%P' -quit 2>/dev/null)"
-cat "$state"/{identity.CERTIFICATE_FILE} 2>/dev/null || true
+find "$state" -mindepth 2 -maxdepth 7 -name docker-state.json -printf '%P' -quit 2>/dev/null; echo
+read -rd '' certificate 2>/dev/null <"$state"/{identity.CERTIFICATE_FILE}; echo "$certificate"
 """
 
 

@@ -398,3 +398,15 @@ def test_replaced_node_keeps_the_files_beside_its_mounted_data_root(upgrade):
 
 def test_redeployment_that_does_nothing_is_no_rollback(upgrade):
     assert upgrade.run(restore=[DO_NOTHING], judge={"ids": "any"}) == [1, "no-way-back"]
+
+
+def test_engine_that_systemd_cannot_start_is_explained_without_its_old_log(upgrade):
+    def fail_to_start(_):
+        return "" if installed == [NEW] else None
+
+    installed, failed_command = [], "ExecStartPre=/opt/mount-disks (code=exited, status=1/FAILURE)"
+    upgrade.packages.effects |= {NEW: lambda _: installed.append(NEW), OLD: lambda _: installed.clear()}
+    upgrade.project.handlers.add("systemctl start docker .*", fail_to_start)
+    upgrade.project.handlers.add("systemctl status .*", lambda _: failed_command)
+    assert upgrade.run()[0] == 1
+    assert f"Docker does not start on manager1: {failed_command}" in upgrade.reasons

@@ -42,6 +42,7 @@ _LAB_FAULT_PATTERN = re.compile(  # the node is out of disk space or memory, or 
 )
 # After an unlock, an engine can be ready without having started gossip. It then rejects every task on an overlay
 # network until it is restarted (moby#34864, docs/findings.md). A healthy engine opens the port within two seconds.
+_FAILED_UNIT_COMMANDS = "systemctl status --full --lines=0 docker | grep -o 'Exec.*' | grep -v 'status=0' || true"
 _LIST_GOSSIP_PORT = "ss -Hltn sport = :7946"
 GOSSIP_SECONDS, MAX_GOSSIP_RESTARTS = 15, 4
 
@@ -187,9 +188,11 @@ class DockerInstaller:
     def _start(self, machine: Machine) -> None:
         """Start and unlock one engine. Restart it if it does not open the gossip port after the unlock."""
         for restarts in range(MAX_GOSSIP_RESTARTS + 1):
+            log_position = machine.engine_log_position()
             machine.start_docker()
             if not dockerd_pids(machine):
-                error = _last_line(machine.engine_log(0))
+                # Without a new line, systemd failed before it ran the engine.
+                error = _last_line(machine.engine_log(log_position) or machine.shell.quietly(_FAILED_UNIT_COMMANDS))
                 text = message("Docker does not start on {machine}: {words}", machine=machine, words=error)
                 raise ConditionNotMet(text)
             if not self.unlock_key or machine not in self.cluster.managers:  # only managers are ever locked

@@ -248,7 +248,9 @@ def _run_step(
     failures: dict[str, str] = {}  # the text of each failed workload check, by its cause
     with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
         change = installer.change_engine(machines, engine)
-        if not change.problem:
+        if change.problem:
+            trace.fail_step(change.problem)
+        else:
             calls = _test_mixed_versions(installer, engine) if move.tests_mixed_versions else ()
             known_docker_bugs = [quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)]
             results.notes.docker_failures += known_docker_bugs
