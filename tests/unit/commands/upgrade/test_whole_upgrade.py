@@ -401,12 +401,9 @@ def test_redeployment_that_does_nothing_is_no_rollback(upgrade):
 
 
 def test_engine_that_systemd_cannot_start_is_explained_without_its_old_log(upgrade):
-    def fail_to_start(_):
-        return "" if installed == [NEW] else None
-
-    installed, failed_command = [], "ExecStartPre=/opt/mount-disks (code=exited, status=1/FAILURE)"
-    upgrade.packages.effects |= {NEW: lambda _: installed.append(NEW), OLD: lambda _: installed.clear()}
-    upgrade.project.handlers.add("systemctl start docker .*", fail_to_start)
+    installed, failed_command = [OLD], "ExecStartPre=/opt/mount-disks (code=exited, status=1/FAILURE)"
+    upgrade.project.handlers.add(INSTALL, lambda command: installed.append(command.match[1]))
+    upgrade.project.handlers.add("systemctl start docker .*", lambda _: "" if installed[-1] == NEW else None)
     upgrade.project.handlers.add("systemctl status .*", lambda _: failed_command)
     assert upgrade.run()[0] == 1
     assert f"Docker does not start on manager1: {failed_command}" in upgrade.reasons

@@ -40,9 +40,9 @@ _POLICY_RC_PATH = "/usr/sbin/policy-rc.d"
 _LAB_FAULT_PATTERN = re.compile(  # the node is out of disk space or memory, or apt is locked
     "No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)|Could not get lock"
 )
+_FAILED_UNIT_COMMANDS = "systemctl status --full --lines=0 docker | grep -o 'Exec.*' | grep -v 'status=0' || true"
 # After an unlock, an engine can be ready without having started gossip. It then rejects every task on an overlay
 # network until it is restarted (moby#34864, docs/findings.md). A healthy engine opens the port within two seconds.
-_FAILED_UNIT_COMMANDS = "systemctl status --full --lines=0 docker | grep -o 'Exec.*' | grep -v 'status=0' || true"
 _LIST_GOSSIP_PORT = "ss -Hltn sport = :7946"
 GOSSIP_SECONDS, MAX_GOSSIP_RESTARTS = 15, 4
 
