@@ -526,3 +526,11 @@ def test_crash_loop_is_shown_once_and_keeps_its_deadline(healthy, clock, notices
     (failure,) = wait_for_recovery(NO_MESSAGE, fake_observer(lambda: now), healthy.baseline).assess().failures
     assert notices == [failure.text]
     assert clock.now - began_at >= RECOVERY_SECONDS
+
+
+def test_known_failure_leaves_the_other_checks_time_to_finish(clock):
+    failed, scheduled_at = load_recording("stack-scaled-to-zero").checkpoints[-1], clock.now + 2
+    keys = {each.key for each in failed.assess().failures}
+    starting = replace(failed.observation, scheduling="the task has not started")
+    observer = fake_observer(lambda: starting if clock.now < scheduled_at else failed.observation)
+    assert wait_for_recovery(NO_MESSAGE, observer, failed.baseline, conclusive_keys=keys).assess() == failed.assess()

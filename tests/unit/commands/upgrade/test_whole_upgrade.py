@@ -407,3 +407,4 @@ def test_engine_that_systemd_cannot_start_is_explained_without_its_old_log(upgra
     upgrade.project.handlers.add("systemctl status .*", lambda _: failed_command)
     assert upgrade.run()[0] == 1
     assert f"Docker does not start on manager1: {failed_command}" in upgrade.reasons
+    assert [cause for cause, advice in upgrade.report["advice"].items() if advice] == ["not-back"]

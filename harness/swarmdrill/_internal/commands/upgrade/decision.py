@@ -31,6 +31,7 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import FROM_VERSION_
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
 from swarmdrill._internal.judge.causes import pair_with_causes
+from swarmdrill._internal.judge.consequences import can_lead_to
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
@@ -263,6 +264,7 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
         if check.result is CheckResult.ERROR:
             text = message("{check}: {found}", check=check.id, found=check.finding)
             yield _Failure("check", difference_finding(text))
+    lost_node = ""  # the identity of the failure of a node that did not come back, which ends the steps
     for number, step in enumerate(results.steps, 1):
         title = message("{machines:,} to {version}", machines=step.machines, version=step.version)
         lag_seconds = step.requests.late
@@ -272,15 +274,16 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
             finding = difference_finding(text) if problem.cause in _CONCLUSIVE_CAUSES else timeout_finding(text)
             finding = replace(finding, specific_advice=problem.finding.specific_advice)
             yield replace(problem, finding=finding, lag_seconds=lag_seconds)
+        lost_node = next((each.identity for each in problems if each.cause == "not-back"), "")
         if results.lost_quorum(step):
             text = message("{who}: management outage of {seconds:.0f} s", who=title, seconds=step.unmanaged)
-            lost_node = next((each.identity for each in problems if each.cause == "not-back"), "")
             yield _Failure("quorum-lost", timeout_finding(text), lag_seconds, follows_from=lost_node)
     # Skip timeouts that a step has already reported. Keep conclusive failures, which overload cannot excuse.
     reported_by_steps = {text for step in results.steps for text in step.findings.values()}
     for change in _arrange(results.changes):  # the differences from the baseline, including timeouts
         if not (is_timeout(change.finding) and change.finding.text in reported_by_steps):
-            yield replace(change, cause="changed")
+            cause = lost_node if _can_follow_from_lost_node(change.cause) else ""
+            yield replace(change, cause="changed", follows_from=change.follows_from or cause)
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     for rollback in results.rollbacks:
         if rollback.way is RollbackMethod.BACKUP and not rollback.works:  # BACKUP: the one from before the upgrade
@@ -295,6 +298,10 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
         lag_seconds = max((step.requests.late for step in results.steps), default=0)
         for text in _find_exceeded_limits(results):
             yield _Failure("over-limit", timeout_finding(text), lag_seconds)
+
+
+def _can_follow_from_lost_node(cause: str) -> bool:
+    return cause in (Cause.NO_LEADER, Cause.NODES_LOST) or can_lead_to(Cause.NODES_LOST, cause, same_subject=False)
 
 
 def _list_problems(step: UpgradeStep, failed_checks: Sequence[Reason]) -> Iterator[_Failure]:

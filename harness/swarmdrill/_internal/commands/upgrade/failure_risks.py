@@ -6,6 +6,7 @@ from dataclasses import replace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, RiskMatch, RiskScope
+from swarmdrill._internal.judge.failing_tasks import TASK_ADVICE, TaskState
 from swarmdrill._internal.judge.reasons import Cause
 
 SERVICE_CAUSES = (Cause.NOT_SERVING, Cause.SERVICE_DEGRADED)  # a crashing service alternates between these
@@ -41,7 +42,8 @@ def _find_failing_services(results: UpgradeResults) -> list[str]:
     notes = results.notes
     failures = [each for stage in (*notes.step_failures.values(), results.changes) for each in stage]
     services = {name for each in notes.checkpoints for name in each.observation.services or ()}
-    return [each.subject for each in failures if each.cause in SERVICE_CAUSES and each.subject in services]
+    unexplained = (each for each in failures if each.advice != TASK_ADVICE[TaskState.PAUSED])  # no release pauses tasks
+    return [each.subject for each in unexplained if each.cause in SERVICE_CAUSES and each.subject in services]
 
 
 def _select_affected(risk: RiskMatch, services: Sequence[str]) -> Sequence[str]:

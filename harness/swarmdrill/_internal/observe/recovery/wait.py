@@ -51,7 +51,7 @@ def wait_for_recovery(
     `conclusive_keys` has those that the previous wait found conclusive, if nothing has acted on the swarm since.
     """
     poller = _RecoveryPoller(observer, baseline, checks, on_observation, reported_keys, started_at=time.monotonic())
-    poller.failing_since = dict.fromkeys(conclusive_keys, _NEVER)
+    poller.conclusive_keys = conclusive_keys
     try:
         observation = observer.cluster.wait(message("the swarm has recovered"), poller.poll, seconds=seconds)
         stopped_early = bool(assess(baseline, observation, checks).failures)  # done, although checks still fail
@@ -98,6 +98,7 @@ class _RecoveryPoller:
     on_observation: Callable[[Observation], None]
     reported_keys: Collection[str]
     started_at: float
+    conclusive_keys: Collection[str] = ()
     pause_seconds: float = 0.0  # from the start of one basic observation to the next
     last_basic_observation_at: float = _NEVER
     last_full_observation_at: float = _NEVER
@@ -128,7 +129,7 @@ class _RecoveryPoller:
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
         self.pending_reason = join_messages(assessment.problems)  # failures, and required checks that could not run
-        if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_losses(assessment):
+        if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_failures(assessment):
             return Done(observation)
         self._announce_conclusive_failures(assessment.failures)
         return NotYet(self.pending_reason)
@@ -214,11 +215,13 @@ class _RecoveryPoller:
         services = (each for name, each in (observation.services or {}).items() if name != PROBE_SERVICE)
         return seconds_until_stable(services, self.baseline.stable_seconds)
 
-    def _has_only_known_losses(self, assessment: Assessment) -> bool:
-        """Whether everything was read, and only losses that were reported earlier are still pending."""
+    def _has_only_known_failures(self, assessment: Assessment) -> bool:
+        """Whether everything was read, and only failures that an earlier wait has settled remain."""
         is_fully_checked = not any(each.required for each in assessment.not_checked)
         return is_fully_checked and all(
-            each.key in self.reported_keys and each.severity is Severity.LOSS and not each.final_after
+            each.key in self.conclusive_keys
+            if each.final_after
+            else each.key in self.reported_keys and each.severity is Severity.LOSS
             for each in assessment.failures
         )
 
