@@ -509,9 +509,17 @@ def test_wrong_answers_with_intact_data_may_heal(healthy, clock, notices):
     assert not notices
 
 
+@pytest.fixture
+def failed(healthy):
+    """A checkpoint whose only failure needs an operator: a service is scaled to 0."""
+    services = healthy.observation.services
+    web = replace(services["app_web"], mode="replicated", wanted=0, running=())
+    return replace(healthy, observation=replace(healthy.observation, services={**services, "app_web": web}))
+
+
 @pytest.mark.parametrize("is_known", [True, False])
-def test_conclusive_failure_of_the_previous_wait_needs_no_time(clock, is_known):
-    failed, began_at = load_recording("stack-scaled-to-zero").checkpoints[-1], clock.now
+def test_conclusive_failure_of_the_previous_wait_needs_no_time(failed, clock, is_known):
+    began_at = clock.now
     keys = {each.key for each in failed.assess().failures} if is_known else ()
     observer = fake_observer(lambda: failed.observation)
     assert wait_for_recovery(NO_MESSAGE, observer, failed.baseline, conclusive_keys=keys).assess() == failed.assess()
@@ -528,8 +536,8 @@ def test_crash_loop_is_shown_once_and_keeps_its_deadline(healthy, clock, notices
     assert clock.now - began_at >= RECOVERY_SECONDS
 
 
-def test_known_failure_leaves_the_other_checks_time_to_finish(clock):
-    failed, scheduled_at = load_recording("stack-scaled-to-zero").checkpoints[-1], clock.now + 2
+def test_known_failure_leaves_the_other_checks_time_to_finish(failed, clock):
+    scheduled_at = clock.now + 2
     keys = {each.key for each in failed.assess().failures}
     starting = replace(failed.observation, scheduling="the task has not started")
     observer = fake_observer(lambda: starting if clock.now < scheduled_at else failed.observation)

@@ -16,7 +16,9 @@ from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.state_directory import SWARM, TASKS
 from swarmdrill._internal.commands.upgrade import engines
 from swarmdrill._internal.commands.upgrade.engines import ENGINE_CHANGE
+from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.lab.machines.build import packages
+from swarmdrill._internal.observe.tasks import TaskReader
 
 OLD, NEW = "26.1.5", "28.5.2"
 STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
@@ -408,3 +410,11 @@ def test_engine_that_systemd_cannot_start_is_explained_without_its_old_log(upgra
     assert upgrade.run()[0] == 1
     assert f"Docker does not start on manager1: {failed_command}" in upgrade.reasons
     assert [cause for cause, advice in upgrade.report["advice"].items() if advice] == ["not-back"]
+
+
+def test_paused_task_is_not_blamed_on_a_known_risk(upgrade, monkeypatch):
+    paused = FailingTask("manager1", TaskState.PAUSED)
+    monkeypatch.setattr(TaskReader, "_find_failing_task", lambda *_: paused)
+    upgrade.reject_web_on_new_version()
+    assert upgrade.run()[0] == 1
+    assert [cause for cause, advice in upgrade.report["advice"].items() if advice] == ["not-serving"]
