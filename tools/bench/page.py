@@ -77,12 +77,14 @@ METHODS = {
     "[libnetwork#1765](claims.md#libnetwork-1765) takes about a minute longer.",
     "overhead": "Three managers. The [script](../tools/bench/cold_backup/bare.sh) waits only until every node serves. "
     "`certify` also watches the tasks for 24 s in all, and after each restart starts two more containers per node, to "
-    "test discovery and scheduling. The processor time is that of the whole host, which must be otherwise idle.",
+    "test discovery and scheduling. The processor time is that of the whole host, which must be otherwise idle. "
+    "Each side holds three elections of 10 to 20 s, so one round cannot show that the wall time meets its target.",
     "faults": "One manager, one worker and a procedure that copies volumes without stopping Docker.",
     "verdicts": "Three managers. A passing drill watches tasks for 10 s after the deployment and after the restore, "
     "and for 2 s after each backup.",
     "failures": "One manager, and [one web server with a volume](../tools/bench/failing/drill.yaml). A crash loop "
-    "keeps its deadline, so its time counts until the finding is shown.",
+    "keeps its deadline, so its time counts until the finding is shown. An empty volume is watched for 10 s after "
+    "its task is stable, in case the data still arrives; `upgrade` does so again after the downgrade.",
     "stacks": "The procedure is the one that `init` generates.",
     "hosts": "The hosts share the cores and have no network delay. `-k`, `--shard` and `--profile` add a collection "
     "pass to the start.",
