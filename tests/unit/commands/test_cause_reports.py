@@ -21,6 +21,7 @@ from swarmdrill._internal.commands.verify.drill.privacy import Concealer
 from swarmdrill._internal.commands.verify.drill.report import DrillVerification, format_result, with_findings
 from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
 from swarmdrill._internal.judge.causes import arrange_findings
+from swarmdrill._internal.judge.checks import check_leader
 from swarmdrill._internal.judge.expectation_model import Expectations, ExpectedService
 from swarmdrill._internal.judge.failing_tasks import (
     MISSING_IMAGE_ADVICE,
@@ -31,7 +32,7 @@ from swarmdrill._internal.judge.failing_tasks import (
 )
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.faults.properties import judge_faults
-from swarmdrill._internal.judge.observation import Baseline, Observation, ProbeResult, Service, TaskRun
+from swarmdrill._internal.judge.observation import Baseline, MachineReport, Observation, ProbeResult, Service, TaskRun
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.pipeline.faults.outcome import FaultReport
@@ -163,3 +164,12 @@ def test_what_an_unsafe_restore_stopped_is_the_cause_of_the_outage():
     (finding,) = (finding for each in report.trials for finding in each.findings)
     assert finding.text.endswith("Docker stopped on manager1")
     assert [each.partition(":")[0] for each in finding.consequences] == ["no-leader", "not-serving"]
+
+
+@pytest.mark.parametrize("is_running", [False, True])
+def test_stopped_engine_gets_one_piece_of_advice_that_is_not_about_the_quorum(is_running):
+    now = Observation({"manager1": MachineReport(True, running=is_running)})
+    unproven = Reason(Cause.DATA_NOT_PROVEN, quoted("volume app_data"))
+    (finding,) = arrange_findings([unproven, *check_leader(Baseline(now), now)])
+    assert finding.consequences == [unproven]
+    assert ("--force-new-cluster" in finding.reasons[0].advice) is is_running

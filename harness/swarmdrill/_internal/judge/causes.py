@@ -78,8 +78,8 @@ def _report_order(reason: ReasonLike) -> tuple[int, ...]:
 
 
 def _explains(cause: ReasonLike, effect: ReasonLike) -> bool:
-    if effect.severity is Severity.WARNING:
-        return False
+    if effect.severity is Severity.WARNING:  # without a leader, no data is read
+        return cause.id == Cause.NO_LEADER and effect.id == Cause.DATA_NOT_PROVEN
     if cause.id in _SERVICE_FAILURES and effect.advice in _DIAGNOSES:  # each service's own diagnosis stays in view
         return False
     is_same_kind = (cause.id, cause.at_fault, cause.advice) == (effect.id, effect.at_fault, effect.advice)

@@ -28,6 +28,7 @@ _MINORITY_SECONDS = 45
 _REPLICATION_SECONDS = 30  # the `final_after` of differing Raft logs
 _OBJECT_SECONDS = 5  # the `final_after` of a lost or changed object
 MISNAMED_NODE_BUG = "moby#46167"
+STOPPED_ENGINE_ADVICE = message("Start Docker on the managers. If it was started, its log says why it exited.")
 
 
 def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
@@ -40,7 +41,9 @@ def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
     if len(in_swarm) <= len(managers) / 2:  # no majority is left
         final_after = _MINORITY_SECONDS if in_swarm else SETTLE_SECONDS
     details = [_describe_host(name, host) for name, host in managers.items()]
-    yield Reason(Cause.NO_LEADER, message("No leader: {details:;}", details=details), final_after=final_after)
+    advice = STOPPED_ENGINE_ADVICE if all(host.running is False for host in managers.values()) else None
+    text = message("No leader: {details:;}", details=details)
+    yield Reason(Cause.NO_LEADER, text, final_after=final_after, specific_advice=advice)
 
 
 def _describe_host(name: str, host: observation.MachineReport) -> Message:

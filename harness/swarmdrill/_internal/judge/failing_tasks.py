@@ -26,7 +26,7 @@ TASK_ADVICE = {
     TaskState.OUT_OF_MEMORY: message(
         "Raise the service's memory limit. Recovery can need more memory than normal work."
     ),
-    TaskState.KILLED: message("Look for a step that kills the container, and check the service's memory limit."),
+    TaskState.KILLED: message("Look for what sends SIGKILL: a step, the task's own scripts, or a host out of memory."),
     TaskState.EXITED: message(
         "Fix the error in the task's log. Check the files, secrets and services that it needs to start."
     ),

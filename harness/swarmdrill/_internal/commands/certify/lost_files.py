@@ -26,6 +26,9 @@ _HOLDS_NO_VOLUME = re.compile(
 )
 _UNREADABLE = (tarfile.TarError, EOFError, OSError, zlib.error, lzma.LZMAError)
 _MAX_PATHS = 3
+_RESTORE_ADVICE = message(
+    "Make the restore put these files at their original paths, on the service's node, before the service starts."
+)
 
 
 @dataclass(frozen=True)
@@ -65,7 +68,8 @@ def trace_lost_files(
         if lost and lost <= paths_by_checksum.keys():
             paths = sorted({paths_by_checksum[each] for each in lost})[:_MAX_PATHS]
             evidence = message("the lost files are in the backup, in {paths:,}", paths=paths)
-            yield replace(finding, text=join_messages([finding.text, evidence]), at_fault="restore")
+            text = join_messages([finding.text, evidence])
+            yield replace(finding, text=text, at_fault="restore", specific_advice=_RESTORE_ADVICE)
         elif unsaved and is_fully_searched:
             evidence = _describe_unsaved(len(unsaved), len(lost))
             yield replace(finding, text=join_messages([finding.text, evidence]), at_fault="backup")
