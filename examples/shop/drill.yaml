@@ -27,8 +27,8 @@ data:
     - {run: ./order.sh cup-$BACKUP, on: client}
   queries:
     # A real backup has no baseline, so these say what `verify --drill` must find.
-    - {service: db, exec: psql -Atc 'SELECT count(*) FROM orders', volume: pgdata, min: 1}
-    - {service: db, exec: psql -Atc 'SELECT max(placed) FROM orders', volume: pgdata, max_age: 26h}
+    - {name: order count, service: db, exec: psql -Atc 'SELECT count(*) FROM orders', volume: pgdata, min: 1}
+    - {name: newest order, service: db, exec: psql -Atc 'SELECT max(placed) FROM orders', volume: pgdata, max_age: 26h}
 
 backup:
   - {run: ./backup.sh swarm, on: manager1}
