@@ -1,16 +1,20 @@
 """`inspect` and `verify` list the volumes and images that a recorded backup depends on."""
 
 import json
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
+from manual.clock import reading_backups_at
 from swarmdrill._internal.cli.main import main
 
 BACKUP = str(Path(__file__).parents[1] / "commands" / "upgrade" / "recorded" / "backup.tar.gz")
+BEFORE_ITS_CERTIFICATE_EXPIRES = datetime(2026, 12, 29, tzinfo=UTC)
 
 
 @pytest.mark.parametrize("command", [["inspect"], ["verify", "--offline"]], ids=["inspect", "verify"])
+@reading_backups_at(BEFORE_ITS_CERTIFICATE_EXPIRES)
 def test_volumes_with_their_nodes_and_images_are_listed(capsys: pytest.CaptureFixture[str], command: list[str]) -> None:
     main([*command, BACKUP])
     text = capsys.readouterr().out
