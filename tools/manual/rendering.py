@@ -10,8 +10,13 @@ from manual.examples import ROOT, Example
 from swarmdrill._internal.cli.certify.output import format_certificate
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER
 from swarmdrill._internal.commands.certify.certificate.explanation import explain_findings
-from swarmdrill._internal.commands.verify.drill.report import RESULT_FILE, DrillVerification, Finding, format_result
-from swarmdrill._internal.commands.verify.drill.verdict import advice_for, judge_restore
+from swarmdrill._internal.commands.verify.drill.report import (
+    RESULT_FILE,
+    DrillVerification,
+    format_result,
+    with_findings,
+)
+from swarmdrill._internal.commands.verify.drill.verdict import judge_restore
 from swarmdrill._internal.judge.recording import Recording, read_recordings
 from swarmdrill._internal.pipeline.outcome import StoredReason
 from swarmdrill._internal.pipeline.request.drill_file import Disaster
@@ -66,12 +71,7 @@ def _judge_again(example: Example) -> list[str]:
 
 def _verify_lines(recording: Recording) -> list[str]:
     reasons = judge_restore(recording, step_findings=[], limitations=[]).findings
-    result = DrillVerification(
-        issued=datetime.now(UTC),
-        backup="",
-        findings=[Finding(each.cause.value, each.text, each.machine) for each in reasons],
-        advice={each.cause.value: advice_for(each.cause) for each in reasons},
-    )
+    result = with_findings(DrillVerification(issued=datetime.now(UTC), backup=""), reasons)
     # The later lines describe the run itself, which the observations do not.
     return [*takewhile(lambda line: RESULT_FILE not in line, format_result(result, Path()))]
 

@@ -6,6 +6,8 @@ data:
   volumes: [uploads]
   seed:
     - {service: web, run: head -c 100000 /dev/urandom > /uploads/photo}
+  queries:  # shows that the running service can read the restored file
+    - {name: photo, service: web, exec: sha256sum /uploads/photo}
 backup:
   - {service: backup, run: rm -rf /backups/last && cp -a /uploads /backups/last}
 keep: [backups]
