@@ -345,7 +345,7 @@ def test_backups_are_judged_alone_and_together(
     """Each name gets a copy of the same manager's backup, without the files that end in `omitted_suffix`."""
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     for name in backup_names:
-        for path, content in BackupBuilder().build_files().items():
+        for path, content in BackupBuilder(days=36500).build_files().items():  # judged by the real clock
             file = tmp_path / name / "swarm" / path
             file.parent.mkdir(parents=True, exist_ok=True)
             if file.suffix != omitted_suffix:
