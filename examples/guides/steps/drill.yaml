@@ -5,9 +5,9 @@ lab: {managers: 1, network: isolated}
 data:
   volumes: [uploads]
   seed:
-    - {service: web, run: head -c 100000 /dev/urandom > /uploads/photo}
+    - {service: web, run: echo hello > /uploads/note}
   queries:  # shows that the running service can read the restored file
-    - {name: photo, service: web, exec: sha256sum /uploads/photo}
+    - {name: note, service: web, exec: cat /uploads/note}
 backup:
   - {service: backup, run: rm -rf /backups/last && cp -a /uploads /backups/last}
 keep: [backups]
