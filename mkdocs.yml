@@ -45,6 +45,8 @@ plugins:
             show_source: false
             show_submodules: false
 
+extra_css: [stylesheets/output.css]
+
 extra:
   polyfills: [javascripts/iframe-worker.js] # instead of the one that `offline` would fetch
 

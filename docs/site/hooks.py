@@ -107,6 +107,8 @@ def _render_copy(path: Path) -> str:
     lines = ["---", "search: {exclude: true}", "---", f"# `{path.relative_to(ROOT)}`", ""]
     if path.is_dir():
         return "\n".join([*lines, *list_entries(path)])
+    if b"\0" in path.read_bytes():
+        return "\n".join([*lines, "This is a binary file. Take it from a clone."])
     fence = "`" * 8
     lines += [fence + LANGUAGES.get(path.suffix, "text"), path.read_text(encoding="utf-8", errors="replace"), fence, ""]
     return "\n".join([*lines, *(list_entries(path.parent) if _is_example(path) and path.name == "drill.yaml" else [])])
