@@ -63,6 +63,7 @@ MAY_SCALE_TIMEOUTS = {
     "observe/traffic.py",
     # A grace period inside a wait.
     "pipeline/recovery.py",
+    "observe/recovery/wait.py",
 }
 
 

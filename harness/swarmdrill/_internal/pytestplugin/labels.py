@@ -40,6 +40,7 @@ class AllureLabels:
             allure.dynamic.title(localized(title))
             allure.dynamic.description(_markdown_description(item, checked_claims))
             _set_history_id(info.id, item)
+            _name_function_parameters(item)
 
     def _set_labels(self, item: pytest.Item, info: ScenarioInfo, checked_claims: list[claims.Claim]) -> None:
         allure.dynamic.parameter("provider", self._settings.provider)
@@ -75,3 +76,11 @@ def _markdown_description(item: pytest.Item, checked_claims: list[claims.Claim])
         f"**{claim.id}** {localized(from_stored_text(claim.text))} ({claim.source})" for claim in checked_claims
     ]
     return "\n\n".join(paragraphs)
+
+
+def _name_function_parameters(item: pytest.Item) -> None:
+    """Show a parameter that is a function by its name, instead of its memory address."""
+    parameters = item.callspec.params if hasattr(item, "callspec") else {}
+    for name, value in parameters.items():
+        if inspect.isfunction(value):
+            allure.dynamic.parameter(name, value.__name__)

@@ -182,6 +182,12 @@ def test_page_of_a_good_cold_backup_shows_no_warning_and_no_loss(make_certificat
     assert "The backup stops the quorum" in page.render(replace(certificate, lab={"managers": "3"}))
 
 
+def test_chart_of_an_incomplete_recovery_says_so(make_certificate: MakeCertificate) -> None:
+    incomplete = replace(COLD_BACKUP, measured=replace(COLD_BACKUP.measured, rto=None))
+    assert "incomplete recovery" in page.render(make_certificate(incomplete))
+    assert "incomplete recovery" not in page.render(make_certificate(COLD_BACKUP))
+
+
 def test_bars_are_labelled_by_what_was_awaited_and_end_at_the_recovery_time(make_certificate: MakeCertificate) -> None:
     """The two phases of COLD_BACKUP end at 12 s and 20 s. The last bar fills the rest of its RTO of 30 s."""
     assert re.findall("<g><title>(.*)</title>", page.render(make_certificate(COLD_BACKUP))) == [

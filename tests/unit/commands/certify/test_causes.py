@@ -89,4 +89,5 @@ def test_blame_for_lost_files_needs_evidence(tmp_path, case):
     loss = Reason(Cause.DATA_MISSING, quoted("seen"), subject="volume a")
     (traced,) = trace_lost_files([loss], stores, [backup], is_whole_backup=is_whole_backup)
     assert traced.at_fault == expected
+    assert traced.advice.startswith("Make the restore put") == (expected == "restore")
     assert traced.text.endswith("the lost data is not in the backup") == (expected == "backup")

@@ -102,9 +102,9 @@ def test_each_trial_has_a_chart_a_verdict_and_digests(certify: Certify) -> None:
     stored_json = CERTIFICATE_ADAPTER.dump_json(certify(PASSED_TRIAL, FAILED_TRIAL))
     html = page.render(CERTIFICATE_ADAPTER.validate_json(stored_json))
     # The charts' titles give the end of each trial's last phase.
-    assert re.findall(r"<title>from the first step of the restore, (.*)</title>", html) == [
-        "trial 1: 9.0 s",
-        "trial 2: 77.0 s",
+    assert re.findall(r"<title>(.*, trial .* s)</title>", html) == [
+        "from the first step of the restore, trial 1: 9.0 s",
+        "phases reached in the incomplete recovery, trial 2: 77.0 s",
     ]
     assert '<td>1</td><td class="whole">✓ restores</td>' in html
     assert '<td>2</td><td class="whole">✗ does not restore</td>' in html

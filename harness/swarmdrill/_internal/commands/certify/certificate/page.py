@@ -160,7 +160,10 @@ def _phase_svgs(result: DisasterResult, language: str) -> Iterator[str]:
             has_restored_data = any(row.status is Coverage.RESTORED for row in result.coverage)
             if has_restored_data and round(rto - spans[-1].ended) > 0:
                 spans += (Span(message("waiting for the data"), spans[-1].ended, rto),)
-            title = _with_trial_number(message("from the first step of the restore"), number, result)
+            title = message("from the first step of the restore")
+            if number in recovery_times and recovery_times[number] is None:
+                title = message("phases reached in the incomplete recovery")
+            title = _with_trial_number(title, number, result)
             yield timing_chart.render_timing_svg(Timed(at=0, step=0, title=title, spans=spans), language)
 
 
