@@ -72,6 +72,7 @@ def test_keys_move_the_timeline_both_ways_and_reveal_an_answer(browser: Chrome, 
         ]
 
     open_lesson(browser, tmp_path, LESSON)
+    press("#timeline summary", Keys.ENTER)
     jump_to_restore, step_back = "[data-to]", "[data-by='-1']"
     at_restore = press(jump_to_restore, Keys.ENTER)
     caption, _stage = at_restore
@@ -81,6 +82,9 @@ def test_keys_move_the_timeline_both_ways_and_reveal_an_answer(browser: Chrome, 
     assert press(step_back, Keys.ENTER) == at_restore
 
     answer = browser.find_element(By.CSS_SELECTOR, ".answer b")
-    assert not answer.is_displayed()
-    press(".answer summary", Keys.ENTER)
+    questions = answer.find_elements(By.XPATH, "ancestor::details/summary")
+    assert len(questions) == 3, "each question before the first answer hides it"
+    for question in questions:
+        assert not answer.is_displayed()
+        question.send_keys(Keys.ENTER)
     assert answer.is_displayed()
