@@ -102,11 +102,11 @@ def test_claims_are_unknown_after_a_lab_failure() -> None:
 
 def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
     """The recording has several verdicts on R1, but only one line of all the pages mentions that claim."""
-    events = recordings.load_recording("restore-some-managers-2-of-3-not-the-second-follower").events
+    events = recordings.load_recording("restore-some-managers-2-of-3-not-the-first-follower").events
     pages = pages_of_kind(events, *PageKind)
     text = [line for page in pages for line in (*page.prose, *page.lines)]
     assert [line.split(":")[0] for line in text if "R1" in line] == ["In this run, R1 refuted"]
-    assert any(line.startswith("The log on manager3 was newer") for line in text)
+    assert any(line.startswith("The log on manager1 was newer") for line in text)
     assert "manager1 $ docker config rm backed-up" in text
 
 

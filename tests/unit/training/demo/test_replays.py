@@ -19,6 +19,7 @@ from swarmdrill._internal.training.demo.screenfuls import fill_screens
 
 README_REPLAY = "restore-only-one-manager-leader"
 FULL_DISK = "a-backup-reports-success-on-a-full-disk"
+HOT_COPIES = "hot-copies-under-write-load"
 OVERLAY_BUG = "libnetwork#1765"
 
 
@@ -77,13 +78,71 @@ def test_repeated_checks_are_folded_but_a_listing_that_differs_is_shown():
     assert any("drwx" in line and line.endswith("swarm-bk") for line in lines)
 
 
-def test_readme_replay_ends_within_15_key_presses(monkeypatch, capsys):
-    monkeypatch.setenv("COLUMNS", "100")
-    monkeypatch.setenv("LINES", "30")
+@pytest.mark.parametrize(
+    ("name", "text", "count"),
+    [
+        (README_REPLAY, "all managers hold the same log", 2),  # once after each restore
+        ("restore-onto-an-existing-directory", "step 13 is left out", 1),  # each manager reports it
+        (HOT_COPIES, "of 3 hot copies", 1),  # the evidence for a check and two answers
+        ("a-damaged-restore-is-recognised-corrupt-file", "manager2: corrupt", 1),
+    ],
+)
+def test_evidence_is_shown_once_per_step(name, text, count):
+    assert text_of(pages_of(name)).count(text) == count
+
+
+def test_listing_of_the_manager_that_differs_is_shown():
+    last_check = text_of(pages_of("a-damaged-restore-is-recognised-stopped-half-way")).rpartition("$ test -d")[2]
+    assert last_check.splitlines()[1].strip() == "(manager2)"
+
+
+@pytest.mark.parametrize(
+    ("command", "is_shown"),
+    [
+        ("test -d /var/lib/docker/swarm-hot0/certificates || exit 0", False),
+        ("head -c 65536 /var/lib/docker/swarm-bk/0.wal | base64", False),
+        ("test -d /var/lib/docker/swarm && ls -l /var/lib/docker/swarm", True),
+        ("cp -r /var/lib/docker/swarm /var/lib/docker/swarm-hot0", True),
+    ],
+)
+def test_operators_commands_are_shown_but_not_the_harness_reading_a_backup(command, is_shown):
+    assert recordings.is_command_shown(command, in_phase=True) is is_shown
+
+
+@pytest.mark.parametrize("name", recordings.list_recordings())
+def test_replay_stops_the_socket_with_docker_and_meets_no_unrelated_bug(name, request):
+    if name == HOT_COPIES:
+        request.applymarker(pytest.mark.xfail(reason="needs `python -m nightly.recorded --scenario=hot-copies`"))
+    text = text_of(pages_of(name))
+    assert [line for line in text.splitlines() if "systemctl stop" in line and "docker.socket" not in line] == []
+    assert OVERLAY_BUG not in text
+
+
+@pytest.mark.parametrize(("width", "last_column"), [(100, "probes"), (80, "tasks")])
+def test_table_fits_the_terminal(width, last_column):
+    table = next(page.table for page in pages_of(README_REPLAY) if page.table)
+    lines = list(Page(PageKind.RESULT, table=table).render_lines(width))
+    assert lines[0].endswith(last_column)
+    assert max(map(len, lines)) <= width
+
+
+@pytest.mark.parametrize(("width", "pauses"), [(100, [False, True]), (80, [True, True])])
+def test_line_that_the_terminal_wraps_counts_as_two_rows(width, pauses):
+    pages = [Page(PageKind.RESULT, lines=("x" * 90,))] * 2
+    assert [page.pauses for page in fill_screens(pages, width, height=4)] == pauses
+
+
+@pytest.mark.parametrize(("columns", "rows", "has_hints"), [("100", "30", True), ("80", "24", False)])
+def test_readme_replay_ends_within_15_key_presses(monkeypatch, capsys, columns, rows, has_hints):
+    monkeypatch.setenv("COLUMNS", columns)
+    monkeypatch.setenv("LINES", rows)
     typed = io.StringIO("\n" * 100)
     monkeypatch.setattr("sys.stdin", typed)
     assert main.main(["demo", "--replay", README_REPLAY, "--pace"]) == 0
-    assert "!! The lesson" in capsys.readouterr().out
+    output = capsys.readouterr().out
+    assert "!! The lesson" in output
+    assert "Always stop docker.socket" in output
+    assert ("Watch for:" in output) is has_hints
     assert typed.tell() <= 15
 
 

@@ -101,7 +101,7 @@ def test_answer_comes_from_the_runs_verdict(outcome: Outcome, heading: str, corr
     assert ("wins the election" in " ".join(answer.prose)) is (correct_choice != NO_CHOICE)
 
 
-@pytest.mark.parametrize(("case", "correct_choice"), [("leader", 1), ("second-follower", 2)])
+@pytest.mark.parametrize(("case", "correct_choice"), [("second-follower", 1), ("first-follower", 2)])
 def test_varying_answer_follows_the_run_and_shows_its_frequency(case: str, correct_choice: int) -> None:
     """After restoring two of three managers, either state can win. These two recordings have different winners."""
     answer = answer_to(1, pages_of(recordings.load_recording(f"restore-some-managers-2-of-3-not-the-{case}").events))

@@ -5,6 +5,7 @@ A swarm state is the set of objects that a manager or backup holds, and pages la
 """
 
 import re
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -54,9 +55,18 @@ _CONSISTENCY_CHECK_PREFIXES = (
     "eventually every node",
 )
 # Evidence for those who debug a scenario, by the key of its title. A story leaves it out.
-_DIAGNOSTIC_OBSERVATIONS = ("when nodes joined the gossip cluster", "contents of the managers' own logs")
+_DIAGNOSTIC_OBSERVATIONS = (
+    "when nodes joined the gossip cluster",
+    "contents of the managers' own logs",
+    "time without a leader",
+    "users are served",
+    "log positions at startup",
+    "not all managers hold the same log",
+    "what the model allows",  # it can use simplified log positions, which contradict those of the run
+)
 _DIRECTORY_CHECK_PREFIX = "test -d "
 MAX_SHOWN_LINES = 8
+_SPANS_PER_LINE = 3
 # Suffixes that the harness appends to a command to check its result.
 _HARNESS_SUFFIXES = (" && ! pgrep -x dockerd", " || systemctl is-failed --quiet docker")
 _RAFT_SCENE_KINDS = ("candidate", "voted", "refused", "leader", "conflict", "panic")  # the Raft events to show
@@ -136,8 +146,7 @@ class _PageBuilder:
             case TrialObserved() if self._mark_shown_if_new(event.outcome):
                 self._pending_lines.append(self._translate(message("trial: {outcome}", outcome=event.outcome)))
             case Timed():
-                spans = [f"{span.seconds:7.1f} s  {self._translate(span.what)}" for span in event.cluster_spans]
-                self._pending_lines += [f"{self._translate(event.title)}:", *spans]
+                self._pending_lines += self._format_timings(event)
 
     def closing_pages(self, status: str) -> Iterator[Page]:
         """Yield any pending output, the answers to open questions, the claims' outcomes and the story's lesson."""
@@ -169,12 +178,23 @@ class _PageBuilder:
     def _format_observation(self, event: Observation) -> list[str]:
         if self._story and current_wording(event.title.key) in _DIAGNOSTIC_OBSERVATIONS:
             return []
+        if not self._mark_shown_if_new((str(event.title), self._evidence_key(event.text))):
+            return []  # several machines reported the same thing
         self._mark_evidence_if_new(event.text)
         return [f"{self._translate(event.title)}:", *self._excerpt_output(event.text)]
 
+    def _format_timings(self, event: Timed) -> Iterator[str]:
+        yield f"{self._translate(event.title)}:"
+        spans = [f"{self._translate(span.what)} {span.seconds:.1f} s" for span in event.cluster_spans]
+        for start in range(0, len(spans), _SPANS_PER_LINE):
+            yield "  " + ", ".join(spans[start : start + _SPANS_PER_LINE])
+
+    def _evidence_key(self, text: str) -> tuple[str, int, str]:
+        return ("evidence", self._step_number, str(text))
+
     def _mark_evidence_if_new(self, text: str) -> bool:
         """Return whether this step has not shown the text yet. Remember it, so that no check repeats it."""
-        return self._mark_shown_if_new(("evidence", self._step_number, str(text)))
+        return self._mark_shown_if_new(self._evidence_key(text))
 
     def _flush_pending_lines(self) -> Iterator[Page]:
         if lines := self._pop_pending_lines():
@@ -270,18 +290,22 @@ class _PageBuilder:
         """Return whether the check passed, and listed the same files as the one before it. Remember its listings."""
         if not command.startswith(_DIRECTORY_CHECK_PREFIX):
             return False
-        without_sizes_and_times = {re.sub(r"[\d ]+", " ", each.stdout) for each in runs}
-        previous, self._last_listings = self._last_listings, without_sizes_and_times
+        previous, self._last_listings = self._last_listings, {_without_numbers(each.stdout) for each in runs}
         return previous == self._last_listings and not any(each.exit_status for each in runs)
 
     def _format_outputs(self, runs: Mapping[str, CommandFinished]) -> Iterator[str]:
-        """Yield one command's output once if all machines agree, and otherwise the longest and those of failed runs."""
+        """Yield one command's output once if all machines agree, and otherwise the rarest and those of failed runs.
+
+        Of equally rare outputs, the longest is shown. An empty one is shown only if there is no other.
+        """
         outputs = {machine: runs[machine].stdout + runs[machine].stderr for machine in sorted(runs)}
         outputs_differ = len(set(outputs.values())) > 1
-        most_verbose_machine = max(outputs, key=lambda machine: len(outputs[machine]))
+        counts = Counter(map(_without_numbers, outputs.values()))
+        ranks = {name: (not text, counts[_without_numbers(text)], -len(text)) for name, text in outputs.items()}
+        shown_machine = min(ranks, key=lambda name: ranks[name])
         for machine, output in outputs.items():
             exit_status = runs[machine].exit_status
-            if machine == most_verbose_machine or (outputs_differ and exit_status != 0):
+            if machine == shown_machine or (outputs_differ and exit_status != 0):
                 if outputs_differ:  # say whose output this is
                     yield f"  ({machine})"
                 yield from self._excerpt_output(output)
@@ -326,7 +350,10 @@ class _PageBuilder:
     def _verdict_pages(self, event: VerdictGiven) -> Iterator[Page]:
         """Yield the answer page if the verdict answers a quiz question, or else a result page if it is worth one."""
         self._verdicts.append(event)
-        if answer := self._quiz.answer_from(event):
+        is_evidence_shown = self._evidence_key(event.observed) in self._already_shown
+        # Evidence can end with the very words of a later check, which then adds nothing to a story.
+        is_repetition = is_evidence_shown and event.observed.endswith(f"; {event.expected}")
+        if answer := self._quiz.answer_from(event, with_evidence=not is_evidence_shown):
             self._mark_evidence_if_new(event.observed)
             yield self._with_swarm_changes(replace(answer, lines=self._pop_pending_lines()))
         elif self._is_beside_the_story(event) and event.outcome is Outcome.HELD:
@@ -335,7 +362,7 @@ class _PageBuilder:
                 issues=event.claims,
             )
             yield Page(PageKind.RESULT, prose=(self._translate(note),))
-        elif is_worth_showing(event, self._claims):
+        elif is_worth_showing(event, self._claims) and not (self._story and is_repetition):
             prose = [_describe_check(event)]
             if event.observed != event.expected and self._mark_evidence_if_new(event.observed):
                 prose.append(message("observed: {observed}", observed=event.observed))
@@ -357,6 +384,11 @@ def _describe_check(verdict: VerdictGiven) -> Message:
     if verdict.outcome is Outcome.REFUTED:
         return message("Checked, and false: {expected}", expected=verdict.expected)
     return message("Could not be checked: {expected}", expected=verdict.expected)
+
+
+def _without_numbers(output: str) -> str:
+    """Return the output without its sizes and times, which differ between machines that hold the same files."""
+    return re.sub(r"[\d ]+", " ", output)
 
 
 def _strip_suffixes(command: str) -> str:

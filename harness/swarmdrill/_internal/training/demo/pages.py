@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from swarmdrill._internal.base.messages import Message, as_message, message
-from swarmdrill._internal.base.text import align_columns, wrap_to_width
+from swarmdrill._internal.base.text import align_columns, display_width, wrap_to_width
 from swarmdrill._internal.reports.timeline.captions import describe_probes
 from swarmdrill._internal.reports.timeline.scenes import DOWN_ROLES, EngineRole, MachineState, MachineStates
 
@@ -67,7 +67,12 @@ class Page:
         yield from (INDENT + line for each in (*self.prose, *choices) for line in wrap_to_width(each, text_width))
         yield from (INDENT + line for line in self.lines)
         if self.table:
-            yield from (TABLE_PREFIX + line for line in (*align_columns(self.table), *self.legend))
+            yield from (TABLE_PREFIX + line for line in (*self._table_lines(width - len(TABLE_PREFIX)), *self.legend))
+
+    def _table_lines(self, width: int) -> list[str]:
+        """Return the aligned table. If its rows would wrap, it loses its last and widest column, the probes."""
+        lines = align_columns(self.table)
+        return lines if max(map(display_width, lines)) <= width else align_columns(row[:-1] for row in self.table)
 
     def _labelled_heading(self) -> str:
         if self.kind is PageKind.STEP:

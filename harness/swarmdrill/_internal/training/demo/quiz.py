@@ -40,7 +40,7 @@ class Quiz:
                 choices = tuple(each.in_language(self._language) for each in question.choices)
                 yield Page(PageKind.QUESTION, self._question_text(question), choices=choices, question_number=number)
 
-    def answer_from(self, verdict: VerdictGiven) -> Page | None:
+    def answer_from(self, verdict: VerdictGiven, *, with_evidence: bool = True) -> Page | None:
         """Return the answer to the open question that this verdict decides; None if there is no such question."""
         key = current_wording(verdict.expected.key)  # old recordings may word an expectation differently
         decided_numbers = (number for number, each in self._unanswered.items() if current_wording(each.verdict) == key)
@@ -48,7 +48,8 @@ class Quiz:
         if number is None:
             return None
         question = self._unanswered.pop(number)
-        paragraphs = [self._translate(message("observed: {observed}", observed=verdict.observed))]
+        evidence = message("observed: {observed}", observed=verdict.observed)
+        paragraphs = [self._translate(evidence)] if with_evidence else []
         correct_choice = question.correct_choice_for(verdict.outcome)
         if correct_choice:
             heading = f"{correct_choice}) {question.choices[correct_choice - 1].in_language(self._language)}"

@@ -31,9 +31,11 @@ _OBSERVING_COMMANDS = (
     "cat /var/log/docker",
     "cd ",
     "others=",
-    "test -d /var/lib/docker/swarm-bk/",
+    "head -c ",
     "echo 'ended by",
 )
+# The harness reads the files of a backup, whatever its directory is called.
+_BACKUP_READ = re.compile(r"test -d /var/lib/docker/swarm-[\w-]+/")
 # Commands that change state, except those on the harness's own files (/run/swarmdrill) and test configs (entry-N).
 _CHANGING_COMMAND = re.compile(
     r"(cp|rm|mv|send|systemctl) (?!.*/run/swarmdrill)|docker \w+ (create|rm|update|init|join|leave) (?!entry-)"
@@ -133,7 +135,9 @@ def write_recording(file: Path, metadata: Mapping[str, Any], records: Iterable[M
 
 def is_command_shown(command: str, *, in_phase: bool) -> bool:
     """Whether a demo shows the command. In a wait or other nested step (not `in_phase`), it must change state."""
-    return not command.startswith(_OBSERVING_COMMANDS) if in_phase else bool(_CHANGING_COMMAND.match(command))
+    if not in_phase:
+        return bool(_CHANGING_COMMAND.match(command))
+    return not (command.startswith(_OBSERVING_COMMANDS) or _BACKUP_READ.match(command))
 
 
 def select_demo_records(records: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:

@@ -2,23 +2,38 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from math import ceil
 
+from swarmdrill._internal.base.text import display_width
 from swarmdrill._internal.training.demo.pages import Page, PageKind
+
+# A terminal with fewer rows shows why each step is done, but not what to watch for: its result is on the same screen.
+FULL_COMMENTARY_HEIGHT = 30
 
 
 def fill_screens(pages: Iterable[Page], width: int, height: int) -> Iterator[Page]:
     """Yield the pages, of which only the last on each screen pauses. A question always ends its screen.
 
+    The lesson does not pause, so that the replay ends with it on the screen.
     This reads ahead, so it does not suit a live drill, whose steps must wait for the presenter.
     """
     screen: list[Page] = []
+    if height < FULL_COMMENTARY_HEIGHT:
+        pages = (replace(page, prose=page.prose[:1]) if page.kind is PageKind.STEP else page for page in pages)
     for block in _inseparable_blocks(_without_repeated_commentary(pages)):
-        rows = sum(len(list(page.render_lines(width))) for page in _as_one_screen([*screen, *block]))
+        rows = _count_rows(list(_as_one_screen([*screen, *block])), width)
         if screen and (rows >= height or screen[-1].kind is PageKind.QUESTION):
             yield from _as_one_screen(screen)
             screen = []
         screen += block
     yield from _as_one_screen(screen)
+
+
+def _count_rows(pages: Sequence[Page], width: int) -> int:
+    """Count the rows that must stay in view, with those that the terminal wraps. A blank first line may scroll away."""
+    text = "\n".join(line for page in pages for line in page.render_lines(width))
+    feedback_rows = sum(page.kind is PageKind.ANSWER for page in pages)  # the player adds "You chose ..."
+    return feedback_rows + sum(ceil(display_width(line) / width) or 1 for line in text.lstrip("\n").splitlines())
 
 
 def _without_repeated_commentary(pages: Iterable[Page]) -> Iterator[Page]:
@@ -46,4 +61,4 @@ def _as_one_screen(pages: Sequence[Page]) -> Iterator[Page]:
     legend = tuple(line for page in pages for line in page.legend)
     for index, page in enumerate(pages):
         shown = replace(page, legend=legend) if index == latest_table else replace(page, table=(), legend=())
-        yield replace(shown, pauses=index == len(pages) - 1)
+        yield replace(shown, pauses=index == len(pages) - 1 and page.kind is not PageKind.LESSON)

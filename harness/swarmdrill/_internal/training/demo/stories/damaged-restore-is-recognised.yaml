@@ -9,8 +9,8 @@ questions:
   - case: stopped half-way
     before: "^inject the damage$"
     ask:
-      en: On manager2, the copy will stop after the first file. Which check will notice?
-      ja: manager2では、コピーが最初のファイルの後で止まります。どちらの確認が気付くでしょうか。
+      en: On manager2, the copy will stop part-way. Which check will notice?
+      ja: manager2では、コピーが途中で止まります。どちらの確認が気付くでしょうか。
     choices:
       - {en: Only the comparison of the files., ja: ファイルの比較だけ。, if: held}
       - {en: Both checks., ja: どちらも気付く。}

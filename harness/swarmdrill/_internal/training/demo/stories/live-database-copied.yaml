@@ -1,9 +1,9 @@
 story:
   en: >-
-    Your nightly job copies PostgreSQL's volume with `rsync` while the application keeps writing events. You test it:
-    you empty the volume, copy the files back, start the server and compare the table of orders.
+    Your nightly job copies PostgreSQL's volume, `$DATA`, with `rsync` while the application keeps writing events. You
+    test it: you empty the volume, copy the files back, start the server and compare the table of orders.
   ja: >-
-    夜間のジョブは、アプリケーションがイベントを書き込み続けている間に、PostgreSQLのボリュームを`rsync`でコピーします。これをテストします。ボリュームを空にし、ファイルを戻し、サーバーを起動して、注文のテーブルを比較します。
+    夜間のジョブは、アプリケーションがイベントを書き込み続けている間に、PostgreSQLのボリューム（`$DATA`）を`rsync`でコピーします。これをテストします。ボリュームを空にし、ファイルを戻し、サーバーを起動して、注文のテーブルを比較します。
 questions:
   - before: "^check the restored swarm"
     ask:

@@ -17,10 +17,10 @@ questions:
     verdict: every manager shows the newest state after {chosen}, the {restored}, is restored
     why:
       en: >-
-        The other managers have newer logs, so one of them wins the election. Every manager passes your command to that
-        leader, and in its state the stack was removed.
+        The others have newer logs, so one of them wins the election. Every manager passes your command to that leader,
+        whose state has no stack.
       ja: 他のマネージャのログのほうが新しいので、そのどれかが選挙に勝ちます。どのマネージャもコマンドをそのリーダーに転送し、リーダーの状態ではスタックは削除済みです。
-  - before: "^16 "
+  - before: "^15 "
     ask:
       en: What will the restored manager have on its own disk a minute after Docker starts?
       ja: Dockerの起動から1分後、リストアしたマネージャ自身のディスクには何があるでしょうか。
