@@ -85,3 +85,8 @@ def test_broken_lab_is_shown_in_the_title() -> None:
     *events, end = recordings.load_recording(PANIC_RECORDING).events
     timeline = ScenarioTimeline([*events, replace(end, status="broken")])
     assert "My title: THE LAB BROKE" in lanes.as_svg(timeline, quoted("My title"))
+
+
+def test_legend_does_not_call_a_failed_probe_a_crash() -> None:
+    assert ">crashed<" not in lanes.as_svg(load_timeline(RESTORE_ONE_RECORDING), quoted("title"))
+    assert ">crashed<" in lanes.as_svg(load_timeline(PANIC_RECORDING), quoted("title"))

@@ -173,7 +173,9 @@ class _Canvas:
     def add_legend(self) -> None:
         """Add a key to the roles that occur and to the marks, then a line for each state letter."""
         self.top += 30  # leaves room for the time axis
-        styles = {each.style for each in self.boxes}
+        # Other rows borrow the roles' colours, so a style alone does not show that a machine had the role.
+        held = {_role_and_term(scene.machines, name)[0] for scene in self._timeline.scenes for name in scene.machines}
+        styles = {each.style for each in self.boxes} & {role.name.lower() for role in held}
         roles = {role.name.lower(): as_message(role) for role in reversed(EngineRole) if role.name.lower() in styles}
         left = 10.0
         for style, meaning in {**roles, **_MARK_LABELS}.items():
