@@ -245,7 +245,7 @@ def test_stale_interfaces_are_removed_and_reported(
 
 
 @pytest.mark.parametrize("unlocked", [True, False], ids=["after an unlock", "without an unlock"])
-def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock(
+def test_engine_that_reports_an_inactive_swarm_is_restarted_after_an_unlock(
     swarm: DiscoverySwarm, fake_clock: FakeClock, *, unlocked: bool
 ) -> None:
     swarm.reject_tasks_on("worker1", errors=["cannot create a swarm scoped network when swarm is not active"])
@@ -256,6 +256,16 @@ def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock
     assert recovery.is_served is unlocked
     assert ("Docker had to be restarted on worker1 after the unlock" in recovery.describe()) is unlocked
     assert not recovery.cleaned_machines  # no stale interfaces were removed
+
+
+def test_engine_that_reports_an_inactive_swarm_is_restarted_after_a_forced_cluster(swarm, fake_clock) -> None:
+    swarm.reject_tasks_on("worker1", errors=["cannot create a swarm scoped network when swarm is not active"])
+    with time_recovery(swarm.cluster, ProbeService("web", "mesh"), message("the restore")) as recovery:
+        simulate_restart(fake_clock)
+        command = "docker swarm init --force-new-cluster"
+        trace.emit_command_finished("manager1", command, exit_status=0, stdout="", stderr="", duration=0)
+    assert recovery.is_served
+    assert "restarted on worker1 after --force-new-cluster" in recovery.describe()
 
 
 def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:

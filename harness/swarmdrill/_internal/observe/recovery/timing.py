@@ -154,7 +154,8 @@ class Recovery:
     """Times the phases of one recovery. It subscribes to the trace for the stops and starts, and polls the rest.
 
     A manager counts as started when its log shows Raft starting: systemctl returns only once there is a leader.
-    Pass `managers_unlocked` if the restart unlocked auto-locked managers: only then is moby#34864 looked for.
+    Pass `managers_unlocked` if the restart unlocked auto-locked managers. moby#34864 is looked for only then, or after
+    a `--force-new-cluster`, which has the same race.
     """
 
     def __init__(
@@ -171,10 +172,13 @@ class Recovery:
         self._gossip_convergence_text = message("an unknown time")  # until the last gossip join
         self._cluster, self._service = cluster, service
         self._restart_timer = RestartTimer(cluster)
+        self._was_forced = False
         self._started_at = time.time()  # `wait_until_served` moves it to the first stop, if there was one
 
     def __call__(self, event: Event) -> None:
         self._restart_timer.on_event(event)
+        if isinstance(event, CommandFinished) and "--force-new-cluster" in event.command:
+            self._was_forced = True
 
     @property
     def seconds(self) -> float:
@@ -229,6 +233,12 @@ class Recovery:
     def describe(self) -> Message:
         """Describe the recovery time and any tasks that were unresolved at first, or why the recovery failed."""
         text = stuck_networks.append_cleanup_note(self._describe_outcome(), self.cleaned_machines)
+        if self.restarted_after_unlock and not self.managers_unlocked:
+            return message(
+                "{answer}; Docker had to be restarted on {machines:,} after --force-new-cluster (moby#34864)",
+                answer=text,
+                machines=self.restarted_after_unlock,
+            )
         return stuck_networks.append_restart_note(text, self.restarted_after_unlock)
 
     def _describe_outcome(self) -> Message:
@@ -317,7 +327,8 @@ class Recovery:
         """Record and return the machines that need the workaround now, for either bug."""
         find_stuck_with = partial(machines_stuck_with, self._cluster, self._service)
         with_stale_interface = find_stuck_with(stuck_networks.STALE_INTERFACE_ERROR)
-        with_inactive_swarm = find_stuck_with(stuck_networks.SWARM_INACTIVE_ERROR) if self.managers_unlocked else ()
+        may_have_raced = self.managers_unlocked or self._was_forced
+        with_inactive_swarm = find_stuck_with(stuck_networks.SWARM_INACTIVE_ERROR) if may_have_raced else ()
         self.cleaned_machines = _without_duplicates(*self.cleaned_machines, *with_stale_interface)
         self.restarted_after_unlock = _without_duplicates(*self.restarted_after_unlock, *with_inactive_swarm)
         return _without_duplicates(*with_stale_interface, *with_inactive_swarm)
