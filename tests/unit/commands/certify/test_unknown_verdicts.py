@@ -96,7 +96,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         drill=SimpleNamespace(targets=Targets(), strict=False, lab=LabSection(), judge=SimpleNamespace(accept=())),
         request=SimpleNamespace(stacks={}),
         declared=None,
-        interval_shortener=SimpleNamespace(substitutions={}),
+        substitutions=(),
         journal=Journal(findings),
     )
 

@@ -74,6 +74,7 @@ def test_failed_step_is_excused_only_if_the_lab_explains_all_of_it(
 ) -> None:
     monkeypatch.setattr(health, "read_drill_health", lambda *_, **__: lab_health)
     monkeypatch.setattr(run, "wait_for_leader", lambda _: "manager1")
+    monkeypatch.setattr(run, "current_leader", lambda _: "manager1")
     monkeypatch.setattr(run, "_run_step", lambda *_, **__: step(**step_fields))
     request = UpgradeRequest(VERSIONS, (Move(("follower1",)),), **limits)
     upgrade = successful_upgrade(steps=[], roster=SwarmSize(managers=3, workers=0), request=request)

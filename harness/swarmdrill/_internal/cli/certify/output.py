@@ -19,7 +19,6 @@ from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 from swarmdrill._internal.reports import owned_files
 
-_INDENTS_BY_DEPTH = (" " * 2, " " * 6, " " * 8)  # for the lines about faults
 _MARKS = {
     DrillVerdict.RESTORES: "✓",
     DrillVerdict.WITH_LOSSES: "✗",
@@ -51,7 +50,8 @@ def _result_lines(certificate: Certificate, language: str) -> Iterator[str]:
         yield from (f"      {translate(line)}" for line in _detail_lines(certificate, result))
     if certificate.faults:
         for depth, line in faults.terminal_lines(certificate.faults):
-            yield f"{_INDENTS_BY_DEPTH[depth]}{translate(line)}"
+            indent = 4 + 2 * depth if depth else 2  # details start to the right of their fault's mark
+            yield " " * indent + translate(line)
     for each in certificate.left_out:
         yield f"  - {translate(message('{disaster}: not tested in this run', disaster=each.value))}"
     yield from (f"  {translate(each)}" for each in substitution_lines(certificate.substitutions))
