@@ -1,7 +1,7 @@
 """`python -m nightly.recorded`: run the scenarios behind `swarmdrill demo --replay`, and record them again.
 
 With REPORTS, it boots no lab, and records each passed scenario of a drill that ran with `--record-states`. The reports
-are already redacted. A run that had to work around a Docker bug is not recorded, because that distracts an audience.
+are already redacted. A run that had to work around a Docker bug is skipped by default: that distracts an audience.
 """
 
 import argparse
@@ -79,6 +79,7 @@ def main() -> int:
     source = parser.add_mutually_exclusive_group()
     source.add_argument("reports", nargs="?", type=Path, metavar="REPORTS")
     source.add_argument("--scenario", action="append", choices=ids, metavar="ID", help="run only this; may be repeated")
+    parser.add_argument("--allow-workaround", action="store_true", help="for hot-copies, which rarely runs without one")
     options = parser.parse_args()
     missing: set[str] = set()
     if options.reports is None:
@@ -89,7 +90,7 @@ def main() -> int:
         subprocess.run([sys.executable, "-m", "swarmdrill", *drill], check=False)
     for records in scenarios(options.reports or REPORTS):
         case = records[0]["name"]
-        if has_workaround(records):
+        if has_workaround(records) and not options.allow_workaround:
             print(f"{case} met an unrelated Docker bug, and is not recorded", file=sys.stderr)
         elif options.reports or case in missing:
             _write(replays.get(case) or _name_from_title(records[0]["title"]), records)
