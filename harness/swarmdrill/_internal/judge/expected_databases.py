@@ -51,11 +51,15 @@ def find_unchecked_parts(database: RestoredDatabase) -> Iterator[NotChecked]:
         )
 
 
-def describe_counts(database: RestoredDatabase) -> Message:
-    return message(
-        "{name} on {machine}: tables: {tables}, rows: {rows}. Only a query with min shows that these are enough.",
+def describe_counts(database: RestoredDatabase, *, has_minimum: bool) -> Message:
+    """Describe the database's size. `has_minimum` says whether a query in its service has a `min`."""
+    counts = message(
+        "{name} on {machine}: tables: {tables}, rows: {rows}",
         name=_name(database),
         machine=database.machine,
         tables=database.tables,
         rows=database.rows,
     )
+    if has_minimum:
+        return counts
+    return message("{counts}. Only a query with min shows that these are enough.", counts=counts)

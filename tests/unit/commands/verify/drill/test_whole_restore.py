@@ -301,6 +301,16 @@ def test_databases_are_checked_and_only_counted(verify, listed, has_rows, readin
     assert "confidential" not in json.dumps([verify.report, verify.project.read_report("observations.json")])
 
 
+@pytest.mark.parametrize("expectation", [{}, {"min": 100}])
+def test_query_with_a_minimum_is_suggested_only_if_there_is_none(verify, expectation):
+    FakeDatabase(verify.project)
+    data = FILES_ONLY | {"databases": ["db"], "queries": [USERS_QUERY | expectation]}
+    assert verify.run(data=data, restore=[*RESTORE, {"run": "add-order"}]) == [0]
+    report = json.dumps(verify.report)
+    assert "tables: " in report
+    assert ("Only a query with min" in report) is (not expectation)
+
+
 def test_backup_that_is_deleted_during_the_copy_gives_no_verdict(verify):
     verify.project.provider.host.docker = lambda *_, **__: ""
     verify.project.when("copy the backup", partial(BACKUP.rename, "elsewhere"))

@@ -28,6 +28,7 @@ from swarmdrill._internal.commands.verify.drill.verdict import (
     judge_restore,
     list_absent_nodes,
 )
+from swarmdrill._internal.judge.expectation_model import RestoredDatabase
 from swarmdrill._internal.judge.expected_databases import describe_counts
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation
 from swarmdrill._internal.judge.reasons import without_warnings
@@ -135,7 +136,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
         if leader := checkpoint.observation.leader:
             outcome.notes += describe_unenforced_limits(cluster.machine(leader))
         if expectations := checkpoint.observation.expectations:
-            outcome.notes += [describe_counts(each) for each in expectations.databases if each.rows]
+            outcome.notes += _describe_databases(expectations.databases, declared)
 
     # Both map services to image names. A stand-in is a stub for a missing image; an unpinned image has lost its digest.
     concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
@@ -195,6 +196,12 @@ def _find_service_limitations(observation: Observation, observer: RealBackupObse
         yield message("these services cannot run in the lab: {names:,}", names=unrunnable)
     if observer.uses_virtual_ips and not observation.has_ipvs:
         yield message("The lab's kernel has no IPVS")
+
+
+def _describe_databases(databases: Sequence[RestoredDatabase], declared: DeclaredData) -> list[Message]:
+    queries = (each for each in declared.data.queries if each.min is not None)
+    services = {service for each in queries for service in declared.resolve_services(each.service)}
+    return [describe_counts(each, has_minimum=each.service in services) for each in databases if each.rows]
 
 
 def _describe_unpinned(images: ImageSupplier) -> Iterator[Message]:
