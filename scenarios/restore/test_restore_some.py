@@ -115,7 +115,7 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
         message("all managers hold the same log"),
         holds=found.logs_match,
         observed=message(
-            "all show {shown}; their own logs hold {held}; {logs}",
+            "all show {shown}; according to their own logs, {held}; {logs}",
             shown=shown,
             held=state_markers.describe_states(states.states_by_manager(found.logs)),
             logs=found.describe(),
