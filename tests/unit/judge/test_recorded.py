@@ -31,6 +31,7 @@ from swarmdrill._internal.judge.reasons import Cause, Severity
 from swarmdrill._internal.judge.recording import Checkpoint, Recording, conceal_secrets, read_recordings
 from swarmdrill._internal.judge.state import ClusterState, SwarmObject
 from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.observe.processes import Process
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline import backup
 from swarmdrill._internal.pipeline.backup import findings_after_backup
@@ -127,7 +128,12 @@ def clock(fake_time, monkeypatch):
 def fake_observer(observe):
     """Return an observer that gets each observation by calling `observe`."""
     cluster = Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True)
-    return Mock(cluster=cluster, observe_basics=observe, add_details=lambda observation: observation)
+    return Mock(
+        cluster=cluster,
+        observe_basics=observe,
+        add_details=lambda observation: observation,
+        find_unfinished_work=lambda _: [],
+    )
 
 
 @pytest.mark.parametrize(
@@ -500,6 +506,20 @@ def test_empty_volume_ends_the_wait_or_is_shown_during_it(emptied, clock, notice
     assert (clock.now - began_at >= RECOVERY_SECONDS) is waits
     if waits:
         assert sorted(notices) == sorted(each.text for each in failures if each.final_after)
+
+
+@pytest.mark.parametrize("work_seconds", [0, 90, NEVER])
+def test_damaged_data_is_not_conclusive_while_the_restore_has_work_running(emptied, clock, notices, work_seconds):
+    began_at = clock.now
+    observer = fake_observer(lambda: with_probe_error(emptied.observation, "status 404"))
+    copy = Process("rsync", "systemd", "restore.service", "manager1", seconds=5)
+    observer.find_unfinished_work = lambda _: [copy] if clock.now - began_at < work_seconds else []
+    failures = wait_for_recovery(NO_MESSAGE, observer, emptied.baseline).assess().failures
+    assert Cause.DATA_EMPTY in {each.cause for each in failures}
+    assert 0 <= clock.now - began_at - min(work_seconds, RECOVERY_SECONDS) < 35
+    assert notices.count("still running: rsync on manager1") == bool(work_seconds)
+    if work_seconds:
+        assert {each.text for each in failures if each.final_after} < set(notices)
 
 
 def test_wrong_answers_with_intact_data_may_heal(healthy, clock, notices):

@@ -13,6 +13,7 @@ from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.probes import ProbeService
+from swarmdrill._internal.observe.processes import Process
 from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline.accept_rules import accepted_fields
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
@@ -177,6 +178,7 @@ class Deployment:
     image_ids: Mapping[str, str] = field(default_factory=dict)  # by image name
     canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
     supplied_images: Mapping[str, SuppliedImage] = field(default_factory=dict)  # by service
+    usual_processes: frozenset[Process] = field(default=frozenset(), kw_only=True)  # those that ran at the baseline
 
     @property
     def services_that_never_ran(self) -> dict[str, Service]:

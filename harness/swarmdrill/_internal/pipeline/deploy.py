@@ -104,8 +104,9 @@ def _record_deployment(deployment: Deployment) -> Deployment:
         raise error_class(text) from None
     observer.read_probes = deployment.read_probes  # `deployment` is now the calibrated copy
     baseline = _record_baseline_after_late_starts(observer)
+    usual_processes = frozenset(observer.list_processes(baseline))
     context.data_tracker.start(context.cluster, baseline)
-    return replace(deployment, baseline=baseline)
+    return replace(deployment, baseline=baseline, usual_processes=usual_processes)
 
 
 def _require_supplied_images(deployment: Deployment) -> None:

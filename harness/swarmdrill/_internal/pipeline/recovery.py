@@ -54,6 +54,7 @@ def create_observer(deployment: Deployment, since: float) -> Observer:
         read_registry=partial(registry.read_image_ids, images) if registry and images else None,
         read_data=context.data_tracker.create_reader(context.cluster),
         shortener=context.interval_shortener,
+        usual_processes=deployment.usual_processes,
     )
 
 

@@ -28,9 +28,10 @@ STEP_SECONDS = 1
 @shell_command(r"(set -e; )?cat > /var/lib/swarmdrill/.*")
 @shell_command(r"sed -i '/ # lab\$/d' /etc/hosts; .*")
 @shell_command(r"\{ iptables -S INPUT; .*")
+@shell_command(r"ps -ww --ppid 2 --deselect .*")
 @shell_command(r"true")
 def no_effect(_: "Simulation", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
-    """The simulation needs no unit files, watcher programs, SSH keys or host names, and has no firewall."""
+    """The simulation needs no unit files, watchers, SSH keys or host names, and has no firewall or processes."""
     return ""
 
 

@@ -10,6 +10,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge.checks import ALL_CHECKS, Assessment, Check, assess, check_containers, check_id
+from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.failing_tasks import TaskState
 from swarmdrill._internal.judge.observation import (
     PROBE_SERVICE,
@@ -20,7 +21,7 @@ from swarmdrill._internal.judge.observation import (
 )
 from swarmdrill._internal.judge.reasons import Reason, Severity, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.judge.services import is_crash_looping, seconds_until_stable
+from swarmdrill._internal.judge.services import SETTLE_SECONDS, is_crash_looping, seconds_until_stable
 from swarmdrill._internal.observe.observer import Observer
 
 RECOVERY_SECONDS = 210  # an election and node registration take about 30 s, which leaves services 180 s
@@ -109,6 +110,8 @@ class _RecoveryPoller:
     is_almost_stable: bool = False  # whether the basic failures will end within seconds, unless a task exits
     conclusive_at: float = _NEVER  # when all the failures in `failing_since` have lasted long enough
     announced: set[str] = field(default_factory=set)  # the names of services, and the keys of other failures
+    has_damaged_data: bool = False  # at the last full observation
+    unfinished_work_at: float = _NEVER  # when a process that might still bring the data back was last seen
 
     def poll(self) -> Answer[Observation]:
         """Return `Done` once the verdict cannot change.
@@ -123,11 +126,14 @@ class _RecoveryPoller:
         if not has_become_conclusive and not self._is_full_observation_due(failures):
             self.pending_reason = join_messages((each.text for each in failures), if_empty=self.pending_reason)
             return NotYet(self.pending_reason)
+        if self.has_damaged_data:  # before the data is read, or work that ends in between would be missed
+            self._watch_unfinished_work(observation)
         observation = self.observer.add_details(observation)
         self.last_full_observation_at = time.monotonic()
         self.had_basic_failures = bool(failures)
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
+        self.has_damaged_data = any(each.cause in DATA_CAUSES for each in assessment.failures)
         self.pending_reason = join_messages(assessment.problems)  # failures, and required checks that could not run
         if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_failures(assessment):
             return Done(observation)
@@ -166,6 +172,15 @@ class _RecoveryPoller:
             slow_pause = max(self.pause_seconds, STABILITY_POLL_SECONDS)
             self.pause_seconds = min(slow_pause, observation_seconds + until_stable)
         return observation, failures
+
+    def _watch_unfinished_work(self, observation: Observation) -> None:
+        if not (processes := self.observer.find_unfinished_work(observation)):
+            return
+        if self.unfinished_work_at == _NEVER:
+            names = (message("{name} on {machine}", name=each.name, machine=each.machine) for each in processes)
+            text = message("still running: {names:,}", names=list(dict.fromkeys(names)))
+            trace.notify(message("the data may still arrive"), text)
+        self.unfinished_work_at = self.last_basic_observation_at
 
     def _announce_failing_services(self, observation: Observation, failures: Sequence[Reason]) -> None:
         """Show at once why a service keeps failing. The wait goes on: it may only lack a database that is starting."""
@@ -231,6 +246,9 @@ class _RecoveryPoller:
         needing_operator = [each for each in assessment.failures if each.final_after]  # the others may still heal
         self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in needing_operator}
         self.conclusive_at = max(map(self._conclusive_time, needing_operator), default=_NEVER)
+        if self.has_damaged_data:
+            settled_at = self.unfinished_work_at + self.observer.cluster.clock.seconds(SETTLE_SECONDS)
+            self.conclusive_at = max(self.conclusive_at, settled_at)
         if now < self.conclusive_at:
             return False  # a failure is conclusive only once it has lasted for its `final_after` seconds
         return bool(needing_operator) and derive_verdict(needing_operator) is derive_verdict(assessment.failures)
