@@ -5,7 +5,7 @@ lab: {managers: 1, network: isolated}
 data:
   volumes: [uploads]
   seed:
-    - {service: web, run: echo hello > /uploads/note}
+    - {service: web, run: seq 1000 > /uploads/note}
   queries:  # shows that the running service can read the restored file
     - {name: note, service: web, exec: cat /uploads/note}
 backup:
