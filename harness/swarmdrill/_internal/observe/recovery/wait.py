@@ -106,7 +106,7 @@ class _RecoveryPoller:
     # For each failure that needs an operator, by its key: the time since which it has been seen without interruption.
     failing_since: dict[str, float] = field(default_factory=dict)
     pending_reason: Message = NO_MESSAGE  # why the wait continues
-    had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
+    basic_failure_count: int = 0  # of the basic observation with which the last full one began
     is_almost_stable: bool = False  # whether the basic failures will end within seconds, unless a task exits
     conclusive_at: float = _NEVER  # when all the failures in `failing_since` have lasted long enough
     announced: set[str] = field(default_factory=set)  # the names of services, and the keys of other failures
@@ -130,7 +130,7 @@ class _RecoveryPoller:
             self._watch_unfinished_work(observation)
         observation = self.observer.add_details(observation)
         self.last_full_observation_at = time.monotonic()
-        self.had_basic_failures = bool(failures)
+        self.basic_failure_count = len(failures)
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
         self.has_damaged_data = any(each.cause in DATA_CAUSES for each in assessment.failures)
@@ -207,7 +207,8 @@ class _RecoveryPoller:
 
     def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
         """Whether a full observation is due: after an interval, or as soon as the basic failures have ended."""
-        if self.had_basic_failures and not basic_failures:
+        # Once the tasks run on damaged data, a probe that still fails can become conclusive.
+        if len(basic_failures) < self.basic_failure_count and (self.has_damaged_data or not basic_failures):
             return True
         scaled = self.observer.cluster.clock.seconds
         # Only a failure that needs an operator has a `final_after`.
