@@ -522,6 +522,17 @@ def test_damaged_data_is_not_conclusive_while_the_restore_has_work_running(empti
         assert {each.text for each in failures if each.final_after} < set(notices)
 
 
+@pytest.mark.parametrize("heals_after", [4.2, 5.2, 7.2])
+def test_damaged_data_is_read_again_as_soon_as_another_failure_ends(emptied, clock, heals_after):
+    heals_at, read_times = clock.now + heals_after, []
+    failing = with_probe_error(emptied.observation, "status 404")
+    starting = replace(failing, scheduling="the task has not started")
+    observer = fake_observer(lambda: starting if clock.now < heals_at else failing)
+    observer.add_details = lambda observation: read_times.append(clock.now) or observation
+    wait_for_recovery(NO_MESSAGE, observer, emptied.baseline)
+    assert min(each for each in read_times if each >= heals_at) - heals_at <= 1.1
+
+
 def test_wrong_answers_with_intact_data_may_heal(healthy, clock, notices):
     heals_at, failing = clock.now + 150, with_probe_error(healthy.observation, "status 404")
     observer = fake_observer(lambda: failing if clock.now < heals_at else healthy.observation)
