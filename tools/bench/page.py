@@ -78,7 +78,7 @@ METHODS = {
     "overhead": "Three managers. The [script](../tools/bench/cold_backup/bare.sh) waits only until every node serves. "
     "`certify` also watches the tasks for 24 s in all, and after each restart starts two more containers per node, to "
     "test discovery and scheduling. The processor time is that of the whole host, which must be otherwise idle. "
-    "Each side holds three elections of 10 to 20 s, so one round cannot show that the wall time meets its target.",
+    "Each side holds three elections of 10 to 20 s, so the wall time varies between rounds.",
     "faults": "One manager, one worker and a procedure that copies volumes without stopping Docker.",
     "verdicts": "Three managers. A passing drill watches tasks for 10 s after the deployment and after the restore, "
     "and for 2 s after each backup.",
