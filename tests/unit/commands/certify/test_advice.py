@@ -1,15 +1,20 @@
 """Advice is given only for a mistake that the evidence shows."""
 
+import gzip
 import re
 from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 
+from nightly.databases.__main__ import RECORDINGS
+from nightly.databases.cases import cases
 from product.checkout import ROOT
-from swarmdrill._internal.commands.certify.advice.diagnosis import choose_advice, read_commands
+from swarmdrill._internal.commands.certify.advice.diagnosis import add_advice, choose_advice, read_commands
 from swarmdrill._internal.commands.certify.advice.mistakes import MISTAKES, RECIPES, Evidence
+from swarmdrill._internal.commands.certify.advice.shell_text import expand
 from swarmdrill._internal.judge.reasons import Cause
+from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines
 
 PAGE = (ROOT / "docs" / "recipes.md").read_text(encoding="utf-8")
@@ -18,6 +23,10 @@ REFUSED = "database-unusable: password authentication failed"
 # By engine and mistake: the symptom, the flawed command, and the same command after the advice.
 IN_COMMANDS = {
     "postgresql": {
+        "database-settings-lost": ("missing grant on database shop to clerk", "pg_restore -d shop", "pg_restore -C"),
+        "rows-hidden-by-policy": (ROWS, "pg_dump --enable-row-security", "pg_dump"),
+        "data-loaded-into-schema": ("duplicated rows", "pg_dump -a", "pg_dump && cp -a a b"),
+        "log-left-out": ("database-unusable", "pg_basebackup -X none", "pg_basebackup -X stream"),
         "roles-not-dumped": ("missing role shop", "pg_dump shop", "pg_dump shop; pg_dumpall -g"),
         "one-postgresql-database": ("missing database crm", "pg_dump shop; pg_dumpall -g", "pg_dumpall"),
         "owners-left-out": ("missing owner of table orders", "pg_restore -O -d shop", "pg_restore -d shop"),
@@ -29,6 +38,12 @@ IN_COMMANDS = {
         "stack-not-deployed": ("objects-lost after stack-removed", "pg_dump", "pg_dump\ndocker stack deploy"),
     },
     "mysql": {
+        "triggers-not-visible": ("missing trigger t", "mysqldump -u backup", "mysqldump -u root"),
+        "routines-not-visible": ("missing routine r", "mysqldump -ubackup -R", 'mysqldump --user="root" -R'),
+        "table-options-skipped": ("changed table t", "mysqldump --skip-opt", "mysqldump --opt"),
+        "session-settings-skipped": ("changed rows", "mysqldump --skip-tz-utc", "mysqldump"),
+        "tables-not-replaced": ("outdated rows", "mysqldump --insert-ignore", "mysqldump"),
+        "backup-not-prepared": ("database-corrupt", "mariabackup", "mariabackup --prepare"),
         "routines-not-dumped": ("missing routine shop.total", "mysqldump shop", "mysqldump -R shop"),
         "events-not-dumped": ("missing event shop.tidy", "mariadb-dump shop", "mariadb-dump --events shop"),
         "triggers-skipped": ("missing trigger shop.audit", "mysqldump --skip-triggers", "mysqldump"),
@@ -37,14 +52,26 @@ IN_COMMANDS = {
         "privileges-not-flushed": (REFUSED, "mysqldump -A", "mysqldump -A\nmysql -e 'FLUSH PRIVILEGES'"),
         "database-defaults-lost": ("changed database shop", "mysqldump", "mysqldump --add-drop-database"),
         "narrow-character-set": ("changed rows", "--default-character-set=utf8", "--default-character-set=utf8mb4"),
-        "no-snapshot": ("database-inconsistent", "mysqldump", "mariabackup"),
+        "no-snapshot": ("database-inconsistent", "mysqldump", "mariabackup --prepare"),
     },
     "redis": {
+        "redis-accounts-not-saved": (
+            "missing account clerk",
+            "redis-cli --rdb a",
+            "redis-cli acl save; cp users.acl saved",
+        ),
+        "keys-exported": ("database-differs", "redis-cli --scan", "redis-cli --scan; redis-cli --rdb a"),
+        "log-copied-in-part": (ROWS, "cp *.aof saved", "cp -a appendonlydir saved"),
         "snapshot-not-awaited": ("writes-lost", "redis-cli bgsave", "redis-cli save"),
-        "restored-under-server": (ROWS, "cp a.rdb data", "docker service scale db=0\ncp a.rdb data"),
+        "restored-under-server": ("lost while running", "cp a.rdb data", "redis-cli --pipe"),
         "log-overrides-snapshot": ("no writes", "cp dump.rdb data", "cp dump.rdb data/appendonly.aof"),
     },
     "mongodb": {
+        "one-mongodb-database": ("missing database crm", "mongodump -d shop", "mongodump"),
+        "database-in-uri": ("missing database crm", "mongodump mongodb://db/shop", "mongodump mongodb://db/?a=b"),
+        "views-made-collections": ("database-differs", "mongodump --viewsAsCollections", "mongodump"),
+        "compressed-dump-not-read": ("no rows", "mongodump --gzip", "mongodump --gzip; mongorestore --gzip"),
+        "documents-not-replaced": ("changed rows", "mongorestore", "mongorestore --drop"),
         "indexes-skipped": ("missing index by_n", "mongorestore --noIndexRestore", "mongorestore"),
         "own-account-dropped": ("step-failed\nmissing index n", "mongorestore -u a --drop", "mongorestore --drop"),
         "mongodb-accounts-not-dumped": ("missing account clerk", "mongodump --db=shop", "mongodump"),
@@ -52,6 +79,15 @@ IN_COMMANDS = {
         "exported-as-json": ("database-differs", "mongoexport", "mongodump"),
     },
     "sqlite": {
+        "sqlite-dump-incomplete": ("lowered index-agrees", "sqlite3 a .dump", "sqlite3 a .backup"),
+        "sqlite-part": ("database-differs", "sqlite3 a '.dump notes'", "sqlite3 a .dump > b"),
+        "replaced-under-application": ("lost while running", "cp a b", "cp a b; sqlite3 c '.restore b'"),
+        "hidden-files-skipped": ("data-missing", "tar cf a.tar *", "rm *; tar cf a.tar ."),
+        "existing-files-kept": ("data-changed", "cp -an a b", "cp -a a b"),
+        "deletions-not-copied": ("data-stale: deleted before the last backup", "rsync -a", "rsync -a --delete"),
+        "incremental-archives": ("data-stale", "tar -c -g state", "tar -c"),
+        "oldest-backup-chosen": ("data-stale", "ls *.gz | head -1", "ls -t *.gz | head -1"),
+        "owners-not-copied": ("data-wrong-owner: wrong owner or mode", "cp -r a b", "cp -r -p a b"),
         "sqlite-file-copied": (ROWS, "cp app.db saved", "sqlite3 app.db '.backup saved'; cp saved app.db"),
         "old-log-kept": ("no writes", "cp saved app.db", "rm app.db-wal; cp saved app.db"),
         "files-excluded": ("data-missing", "tar --exclude=uploads", "tar"),
@@ -59,6 +95,17 @@ IN_COMMANDS = {
 }
 # By mistake: the engine, the symptom and the error.
 IN_ERRORS = {
+    "roles-loaded-late": ("postgresql", "missing owner of table t", 'ERROR: role "shop" does not exist'),
+    "older-client": ("", "step-failed", "pg_dump: error: aborting because of server version mismatch"),
+    "definer-missing": ("mysql", "step-failed", "ERROR 1449: The user specified as a definer does not exist"),
+    "packet-too-large": ("mysql", "step-failed", "ERROR 1153: Got a packet bigger than 'max_allowed_packet' bytes"),
+    "gtids-in-dump": ("mysql", "step-failed", "ERROR 3546: @@GLOBAL.GTID_PURGED cannot be changed"),
+    "dump-directory-not-read": ("mongodb", "database-differs", "don't know what to do with file, skipping..."),
+    "sqlite-not-empty": ("sqlite", "database-differs", "Parse error near line 3: table notes already exists"),
+    "sqlite-locked": ("sqlite", "step-failed", "Error: database is locked"),
+    "privilege-missing": ("", "step-failed", "ERROR: permission denied for table orders"),
+    "login-refused": ("redis", "writes-lost", "NOAUTH Authentication required."),
+    "database-not-created": ("mysql", "step-failed", "ERROR 1046: No database selected"),
     "stops-at-own-role": ("postgresql", "step-failed", 'stopped at: ERROR:  role "postgres" already exists'),
     "empty-search-path": ("postgresql", "changed view sales", 'ERROR: relation "orders" does not exist'),
     "postgresql-not-empty": ("postgresql", "database-differs", 'ERROR: relation "orders" already exists'),
@@ -66,7 +113,7 @@ IN_ERRORS = {
     "archive-given-to-psql": ("postgresql", "step-failed", "error: input file appears to be a text format dump"),
     "server-not-ready": ("postgresql", "step-failed", "FATAL: the database system is starting up"),
     "program-missing": ("", "step-failed", "bash: restic: command not found"),
-    "documents-not-replaced": ("mongodb", "changed rows", "continuing through error: E11000 duplicate key"),
+    "documents-in-the-way": ("mongodb", ROWS, "continuing through error: E11000 duplicate key"),
     "left-read-only": ("mysql", "database-unusable: the database is read-only (error 1290)", ""),
     "sqlite-owner": ("sqlite", "database-unusable: user 1000 cannot write to it", ""),
 }
@@ -104,7 +151,8 @@ def test_advice_names_the_option_and_the_recipe():
 
 def test_unknown_cause_gets_no_guess():
     advice = choose_advice(Cause.DATABASE_DIFFERS, Evidence(frozenset({"postgresql"}), ROWS, commands="pg_dumpall"))
-    assert advice.startswith("The evidence shows no known mistake.")
+    assert advice.startswith("The evidence does not show the cause.")
+    assert advice.endswith("Recipe: docs/recipes.md#postgresql")
 
 
 def test_every_recipe_is_on_the_page():
@@ -132,3 +180,52 @@ def test_commands_include_called_scripts_but_no_comments_or_seeds(tmp_path):
 def test_exclusion_of_another_table_is_not_blamed(tables, is_blamed):
     evidence = Evidence(frozenset({"postgresql"}), ROWS, commands=f"pg_dump --exclude-table-data={tables} shop")
     assert bool(shown_by(evidence)) is is_blamed
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        'options="--quick --where=paid"\nmysqldump $options shop',
+        'options=(\n --quick\n)\noptions+=("--where=paid")\nmysqldump "${options[@]}"',
+        'a=${FILTER:---where=paid}\nb="$a"\nprogram=mysqldump\n$program ${b}',
+        'dump() { docker exec db mysqldump "$@"; }\ndump --where=paid shop',
+        'dump() {\n  mysqldump "$@" | gzip\n}\nif true; then dump --where=paid; fi',
+    ],
+)
+def test_option_is_found_through_variables_and_functions(script):
+    evidence = Evidence(frozenset({"mysql"}), ROWS, commands=expand(script))
+    assert shown_by(evidence) == ["mysql-part"]
+    assert shown_by(replace(evidence, commands=expand(script.replace("mysqldump", "report") + "\nmysqldump"))) == []
+
+
+@pytest.mark.parametrize(
+    "service", [{"command": ["sh", "-c", "pg_dump -O -x"]}, {"environment": {"POSTGRES_EXTRA_OPTS": "-Z1 -O -x"}}]
+)
+def test_options_of_a_backup_service_are_named(service):
+    drill = SimpleNamespace(resolve_path=None, drill=SimpleNamespace(carry=[]))
+    commands = read_commands(drill, [], [{"services": {"backup": service}}])
+    evidence = Evidence(frozenset({"postgresql"}), "changed routine f() in EXECUTE for PUBLIC", commands=commands)
+    assert choose_advice(Cause.DATABASE_DIFFERS, evidence).startswith("The procedure uses -O and -x. ")
+
+
+@pytest.mark.parametrize(
+    ("name", "said", "not_said"),
+    [
+        ("snapshot-under-running-redis", "Scale the service to 0", "BGSAVE"),
+        ("append-only-file-overrides-snapshot", "appendonly yes", "Scale the service to 0"),
+        ("own-sequence-reset", "uses sed", "does not show"),
+        ("five-engines-omissions", "Roles are only in", "BGSAVE"),
+        ("five-engines-mistakes", "No saved row is back", "does not show"),
+        ("busy-tables-tenth-lost", "does not show the cause", "--hex-blob"),
+        ("dump-doubles-rows", "recipes.md#postgresql", "The procedure uses"),
+    ],
+)
+def test_advice_for_a_recorded_drill(tmp_path, name, said, not_said):
+    (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{name}.json.gz").read_bytes()))
+    drill_file = cases()[name].write(tmp_path / "case")
+    texts = [each.read_text(encoding="utf-8") for each in (drill_file, *drill_file.parent.glob("*.sh"))]
+    commands = expand(re.sub(r"\s#.*", "", "\n".join(texts)))
+    failures = recording.checkpoints[-1].assess().failures
+    advice = " ".join(each.advice for each in add_advice(failures, recording.checkpoints, [], commands, "volumes-lost"))
+    assert said in advice
+    assert not_said not in advice

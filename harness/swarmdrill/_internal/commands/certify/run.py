@@ -376,7 +376,9 @@ def _build_outcome(
     findings = assign_blame(findings, context, is_conclusive=not doubts)
     if without_warnings(findings) and not doubts:
         runs = context.step_runner.runs
-        findings = add_advice(findings, checkpoints, runs, read_commands(context.request.drill, runs), disaster.value)
+        stacks = [each.file.data for each in context.request.stacks.values()]
+        commands = read_commands(context.request.drill, runs, stacks)
+        findings = add_advice(findings, checkpoints, runs, commands, disaster.value)
     evidence = EvidenceCollector(context, read_engine_logs(context.cluster), engine_activity)
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
     return DrillOutcome(

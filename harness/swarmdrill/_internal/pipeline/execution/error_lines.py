@@ -14,7 +14,7 @@ MAX_LINES, MAX_LINE_LENGTH = 5, 200
 ERROR_PATTERN = (
     r"\b(error|fatal|panic|warning|failed|failure|cannot|can't|could not|couldn't|unable to|denied|refused|invalid"
     r"|no such|no space|not found|not exist|not permitted|missing|unexpected|timed out|abort(ed|ing)|skipping"
-    r"|not a tty)\b"
+    r"|not a tty|noauth|wrongpass|insufficient)\b"
 )
 _ERROR = re.compile(ERROR_PATTERN, re.IGNORECASE)
 # Commands traced by `set -x`, file names on their own, and counts of zero such as Ansible's `failed=0`.

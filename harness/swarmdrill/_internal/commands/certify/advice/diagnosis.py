@@ -1,26 +1,50 @@
 """Replace a finding's general advice with that for the mistakes which its evidence shows. No verdict depends on it."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import reduce
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.commands.certify.advice.mistakes import MISTAKES, RECIPES, Evidence
+from swarmdrill._internal.commands.certify.advice.leads import LEADS
+from swarmdrill._internal.commands.certify.advice.mistakes import MISTAKES, OPTIONS_VARIABLE, RECIPES, Evidence
+from swarmdrill._internal.commands.certify.advice.shell_text import expand
 from swarmdrill._internal.judge.data import DATA_CAUSES
+from swarmdrill._internal.judge.database_contents import changes_of
 from swarmdrill._internal.judge.databases import DatabaseComparison, compare_databases
+from swarmdrill._internal.judge.moments import Fate
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS
 from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.pipeline.execution.error_lines import is_harmless
 from swarmdrill._internal.pipeline.execution.steps import StepRun
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
+from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
 # Reports show only the advice of these findings, and not that of the losses which follow from them.
 _PROCEDURE_FAILURES = {Cause.STEP_FAILED, Cause.STEP_TIMED_OUT, *BACKUP_FLAWS}
+_WITHOUT_LEAD = {
+    Cause.DATABASE_DIFFERS: message(
+        "The evidence does not show the cause. Replace the dump and the load with the tested ones."
+    ),
+    Cause.QUERY_MISMATCH: message(
+        "Check that every task's data is saved and restored, and that the query is sorted and independent of the time. "
+        "To see what differs, list the service in data.databases."
+    ),
+}
 _MAX_MISTAKES = 3
+_MAX_LEADS = 2
 _MAX_SCRIPT_BYTES = 200_000
 _COMMENT = re.compile(r"(^|\s)#.*")
+_SERVICE_STOP = re.compile(r"scale\b.*=[\"']?[0$].*|.*--replicas[= ][\"']?[0$].*|service rm.*")
+_STACK_STOP = re.compile(r"stack (rm|down)|systemctl stop")
+_PROGRAMS_BY_ENGINE = {
+    "postgresql": "pg_dump",
+    "mysql": "mysqldump|mariadb-dump",
+    "redis": r"(redis|valkey)-cli|\.rdb",
+    "mongodb": "mongodump|mongoexport",
+    "sqlite": "sqlite3",
+}
 
 
 def add_advice(
@@ -39,8 +63,12 @@ def add_advice(
         related = [each for each in failures if _is_related(finding, each)]
         damaged = [each for each in databases if any(_concerns(reason, each) for reason in related)]
         engines = frozenset(each.database.engine for each in damaged)
+        if not databases and finding.cause is Cause.QUERY_MISMATCH:
+            engines = frozenset(name for name, program in _PROGRAMS_BY_ENGINE.items() if re.search(program, commands))
         symptoms = [f"{each.id} after {disaster}: {each.text}" for each in related]
-        symptoms += [symptom for each in damaged for symptom in _list_symptoms(each, related)]
+        symptoms += [symptom for each in damaged for symptom in _list_symptoms(each)]
+        if "no writes" in symptoms and not any(_may_stop(commands, each.database.service) for each in damaged):
+            symptoms.append("lost while running")
         evidence = Evidence(engines, "\n".join(symptoms), printed, commands)
         advised.append(replace(finding, specific_advice=choose_advice(finding.cause, evidence)))
     return advised
@@ -50,8 +78,8 @@ def choose_advice(cause: Cause, evidence: Evidence) -> Message | None:
     """Return the advice for the known mistakes, followed by the engine's recipe; None if there is neither."""
     advice = [text for mistake in MISTAKES if (text := mistake.advise(evidence))][:_MAX_MISTAKES]
     recipes = [page for engine, page in RECIPES.items() if engine in evidence.engines]
-    if recipes and not advice and cause is Cause.DATABASE_DIFFERS:
-        return message("The evidence shows no known mistake. Compare your dump and restore with {pages}", pages=recipes)
+    if recipes and not advice and cause in _WITHOUT_LEAD:
+        advice = [text for lead in LEADS if (text := lead.advise(evidence))][:_MAX_LEADS] or [_WITHOUT_LEAD[cause]]
     if recipes:
         advice = [*(advice or [cause.advice]), message("Recipe: {pages:,}", pages=recipes)]
     if not advice:
@@ -59,7 +87,7 @@ def choose_advice(cause: Cause, evidence: Evidence) -> Message | None:
     return reduce(lambda first, second: message("{first} {second}", first=first, second=second), advice)
 
 
-def read_commands(drill: LoadedDrill, runs: Sequence[StepRun]) -> str:
+def read_commands(drill: LoadedDrill, runs: Sequence[StepRun], stacks: Iterable[Model] = ()) -> str:
     """Return the backup's and the restore's commands, with the carried scripts that they name, without comments."""
     texts = [*dict.fromkeys(run.step.run for run in runs if run.phase in ("backup", "restore"))]
     carried = map(drill.resolve_path, drill.drill.carry)
@@ -68,7 +96,27 @@ def read_commands(drill: LoadedDrill, runs: Sequence[StepRun]) -> str:
         unread -= named
         scripts = (file for file in sorted(named) if file.stat().st_size <= _MAX_SCRIPT_BYTES)
         texts += [file.read_text(encoding="utf-8-sig", errors="replace") for file in scripts]
-    return _COMMENT.sub("", "\n".join(texts)).replace("\\\n", " ")
+    texts += [text for stack in stacks for text in _list_dump_settings(stack)]
+    return expand(_COMMENT.sub("", "\n".join(texts)).replace("\\\n", " "))
+
+
+def _list_dump_settings(stack: Model) -> Iterator[str]:
+    """Yield the commands of the services that dump a database, and the variables that hold a dump's options."""
+    for name in section(stack, "services"):
+        service = section(stack, "services", name)
+        for key in ("entrypoint", "command"):
+            words = service.get(key) or ""
+            command = " ".join(map(str, words)) if isinstance(words, list) else str(words)
+            if re.search("pg_dump|mysqldump|mariadb-dump|mongodump", command):
+                yield command.replace("$$", "$")
+        variables = section(service, "environment")
+        yield from (f"{each} {variables[each]}" for each in variables if re.fullmatch(OPTIONS_VARIABLE, each))
+
+
+def _may_stop(commands: str, service: str) -> bool:
+    """Whether a command stops this service, or one whose name is computed."""
+    stops = _SERVICE_STOP.findall(commands)
+    return any(service in each or "$" in each for each in stops) or bool(_STACK_STOP.search(commands))
 
 
 def _list_errors(runs: Sequence[StepRun]) -> Iterator[str]:
@@ -93,17 +141,19 @@ def _concerns(reason: Reason, comparison: DatabaseComparison) -> bool:
     return reason.subject == str(database) or is_query_on_its_store
 
 
-def _list_symptoms(comparison: DatabaseComparison, reasons: Sequence[Reason]) -> Iterator[str]:
+def _list_symptoms(comparison: DatabaseComparison) -> Iterator[str]:
     contents = comparison.state.contents
     if contents is None:
         return
     if comparison.database.writes and not any(comparison.state.writes):
         yield "no writes"
     yield from (f"missing {name}" for name in contents.missing)
-    yield from (f"changed {name}" for name in contents.changed)
+    had_rows = contents.rows or contents.rows_of_lost_tables
+    if had_rows and contents.rows == sum(each.missing for each in contents.tables):
+        yield "no rows"
+    for name in contents.changed:
+        yield f"changed {name} in {', '.join(contents.objects.properties.get(name, ()))}"
+    yield from (f"lowered {kind} of {name}" for name, kind in contents.objects.lowered)
     yield from (f"behind {name}" for name in contents.counters_behind)
-    # A table that no finding names differs only because the application wrote to it.
-    reported = "\n".join(line for each in reasons for line in (each.text, *each.evidence))
-    for table in (each for each in contents.tables if each.name in reported):
-        counts = {"missing": table.missing, "changed": table.changed, "duplicated": table.duplicated}
-        yield from (f"{kind} rows of {table.name}" for kind, count in counts.items() if count)
+    for table in contents.tables:
+        yield from (f"{each.fault} rows of {table.name}" for each in changes_of(table, Fate.LOST))

@@ -40,12 +40,26 @@ class Evidence:
 
 
 @dataclass(frozen=True)
+class Options:
+    """Options of a program. Both fields are regular expressions."""
+
+    program: str
+    names: str
+
+    def find_in(self, commands: str) -> list[str]:
+        calls = re.finditer(rf"\b(?:{self.program})\b(?P<arguments>(?:(?!&&)[^\n|;])*)", commands)
+        option = re.compile(rf"""[\s"']({self.names})(?![\w-])""")
+        return [found[1] for call in calls for found in option.finditer(call["arguments"])]
+
+
+@dataclass(frozen=True)
 class Mistake:
     """A mistake, which is shown if all its regular expressions match. A symptom matches from the start of a line.
 
     Args:
         uses: what the commands contain. Its group `option`, if any, is named in the advice.
         lacks: what they do not contain.
+        options: at least one of them is used. The advice names all that are.
     """
 
     id: str
@@ -55,6 +69,7 @@ class Mistake:
     printed: str = ""
     uses: str = ""
     lacks: str = ""
+    options: Options | None = None
 
     def advise(self, evidence: Evidence) -> Message | None:
         """Return the advice if the evidence shows this mistake."""
@@ -63,22 +78,26 @@ class Mistake:
         if self.lacks and re.search(self.lacks, evidence.commands):
             return None
         has_symptom = re.search(f"^({self.symptom})", evidence.symptoms, re.MULTILINE)
-        uses = [*re.finditer(self.uses or "^", evidence.suspect_commands)]
-        if not (has_symptom and uses and re.search(self.printed, evidence.printed)):
+        if not has_symptom or not re.search(self.printed, evidence.printed):
             return None
-        if options := dict.fromkeys(each["option"] for each in uses if each.groupdict().get("option")):
-            return message("The procedure uses {options}. {advice}", options=[*options], advice=self.advice)
-        return self.advice
+        uses = [*re.finditer(self.uses or "^", evidence.suspect_commands)]
+        options = self.options.find_in(evidence.suspect_commands) if self.options else []
+        if not uses or (self.options and not options):
+            return None
+        options += [each["option"] for each in uses if each.groupdict().get("option")]
+        if not options:
+            return self.advice
+        return message("The procedure uses {options}. {advice}", options=[*dict.fromkeys(options)], advice=self.advice)
 
 
-def _option(program: str, options: str) -> str:
-    """Return a pattern for one of these options among a program's arguments."""
-    return rf"\b(?:{program})\b[^\n|;]*?\s(?P<option>{options})(?![\w-])"
-
-
-_PG_DUMP = "pg_dump|pg_dumpall|pg_restore"
+# A backup image takes the options of its dump program from a variable, such as POSTGRES_EXTRA_OPTS.
+OPTIONS_VARIABLE = r"[A-Z\d_]*(?:DUMP|EXTRA|BACKUP)_(?:OPTS|OPTIONS)"
+_PG_DUMP = f"pg_dump|pg_dumpall|pg_restore|{OPTIONS_VARIABLE}"
 _MYSQL_DUMP = "mysqldump|mariadb-dump"
-_FAILED = "step-failed|database-|writes-lost|query-mismatch"
+_MYSQL_OPTIONS = f"{_MYSQL_DUMP}|{OPTIONS_VARIABLE}"
+LIMITED_DUMP = rf"""({_MYSQL_DUMP})\b[^\n|;]*\s(-u ?|--user[= ])["']?(?!root\b)[\w$]"""
+_STALE = "data-stale|writes-lost|(outdated|returned) rows"
+_FAILED = "step-failed|nothing-backed-up|incomplete-backup|database-|writes-lost|query-mismatch"
 _ROWS_LOST = "missing (rows|table|collection|database)|writes-lost|query-mismatch"
 _LOGIN_REFUSED = r"database-unusable.*(?i:password|authentic|denied|log in|error 104[45])"
 _REMOVE_OPTION = message("That leaves out a part of the database: remove it.")
@@ -112,24 +131,28 @@ _POSTGRESQL = (
     ),
     Mistake(
         "owners-left-out",
-        message("Remove it, and any other --no-owner, --no-acl or --no-privileges, from the dump and the restore."),
-        "(missing|changed) (owner|grant|default) ",
+        message("That leaves out owners or privileges: remove it from the dump and the restore."),
+        "(missing|changed) (owner|grant|default|column) |changed .* for PUBLIC",
         "postgresql",
-        uses=_option(_PG_DUMP, "--no-owner|--no-acl|--no-privileges|-O|-x|-Ox|-xO"),
+        options=Options(_PG_DUMP, "--no-owner|--no-acl|--no-privileges|-[cCv]*[Ox][OxcCv]*"),
     ),
     Mistake(
         "postgresql-part",
         _REMOVE_OPTION,
-        "missing (?!role|owner|grant)|behind |query-mismatch",
+        "missing (?!role|owner|grant|default|settings)|behind |lowered position|query-mismatch",
         "postgresql",
-        uses=_option(_PG_DUMP, "--exclude-[a-z-]+|--table|--schema|--(schema|data)-only|--no-blobs|-[tTnNsaB]"),
+        options=Options(
+            _PG_DUMP,
+            "--exclude-[a-z-]+|--table|--schema|--(schema|data)-only|--section|--filter|--use-list|-[tTnNsaBL]"
+            "|--no-(blobs|large-objects|data|schema|policies|publications|subscriptions|data-for-failed-tables)",
+        ),
     ),
     Mistake(
         "passwords-left-out",
         _REMOVE_OPTION,
         _LOGIN_REFUSED,
         "postgresql",
-        uses=_option("pg_dumpall", "--no-role-passwords"),
+        options=Options("pg_dumpall", "--no-role-passwords"),
     ),
     Mistake(
         "password-replaced",
@@ -174,6 +197,57 @@ _POSTGRESQL = (
         _FAILED,
         printed="pg_restore command-line client|appears to be a text format dump",
     ),
+    Mistake(
+        "roles-loaded-late",
+        message(
+            "The load needs a role that does not exist yet. Save the roles with `pg_dumpall --globals-only`, and load "
+            "them first."
+        ),
+        r"\A(?![\s\S]*^missing role )[\s\S]*^(step-failed|missing (owner|grant|policy|default) )",
+        printed='ERROR: +role "[^"]+" does not exist',
+    ),
+    Mistake(
+        "database-settings-lost",
+        message(
+            "A database's own settings, owner and grants are restored only with `--create`. Run `pg_restore --create "
+            "--clean --if-exists -d postgres`, or use `pg_dumpall`."
+        ),
+        "(missing|changed) (settings of|owner of|grant on) (role .* in )?database ",
+        "postgresql",
+        uses=r"pg_dumpall.*(-only|\s-[gr]\b)|pg_restore",
+        lacks=r"pg_restore.* (--create|-C)\b",
+    ),
+    Mistake(
+        "rows-hidden-by-policy",
+        message("The dump then has only the rows that its role may see. Remove it, and dump as a superuser."),
+        _ROWS_LOST,
+        "postgresql",
+        options=Options(_PG_DUMP, "--enable-row-security"),
+    ),
+    Mistake(
+        "data-loaded-into-schema",
+        message(
+            "Existing rows, triggers and foreign keys act on such a load. Dump the schema too, with `--clean "
+            "--if-exists`."
+        ),
+        "(changed|outdated|duplicated|returned) rows",
+        "postgresql",
+        options=Options(_PG_DUMP, "--data-only|-a|--on-conflict-do-nothing"),
+    ),
+    Mistake(
+        "log-left-out",
+        message("The copy cannot start without its write-ahead log. Use `pg_basebackup --wal-method=stream`."),
+        _FAILED,
+        "postgresql",
+        uses="pg_basebackup.*(-X ?|--wal-method=)n|--exclude.*pg_wal",
+        lacks="restore_command",
+    ),
+    Mistake(
+        "older-client",
+        message("The client does not fit the server or the dump. Run the one in the database's own container."),
+        _FAILED,
+        printed=r"server version mismatch|unsupported version .* in file header|Unknown command '\\-'",
+    ),
 )
 _MYSQL = (
     Mistake(
@@ -193,14 +267,18 @@ _MYSQL = (
         lacks=r"--events(?!=)|dump\b.* -E\b",
     ),
     Mistake(
-        "triggers-skipped", _REMOVE_OPTION, "missing trigger ", "mysql", uses=_option(_MYSQL_DUMP, "--skip-triggers")
+        "triggers-skipped",
+        _REMOVE_OPTION,
+        "missing (trigger|routine|event) ",
+        "mysql",
+        options=Options(_MYSQL_OPTIONS, "--skip-(triggers|routines|events)|--triggers=(0|(?i:false|off))"),
     ),
     Mistake(
         "mysql-part",
         _REMOVE_OPTION,
         _ROWS_LOST,
         "mysql",
-        uses=_option(_MYSQL_DUMP, "--ignore-[a-z-]+|--no-data|--no-create-info|--where|--tables|-[dtw]"),
+        options=Options(_MYSQL_OPTIONS, "--ignore-[a-z-]+|--no-data|--no-create-info|--where|--tables|-[dtw]"),
     ),
     Mistake(
         "accounts-not-dumped",
@@ -240,7 +318,7 @@ _MYSQL = (
     ),
     Mistake(
         "no-snapshot",
-        message("Dump all tables in one run, with `--single-transaction`."),
+        message("Dump all tables in one run, with `--single-transaction`, or `--lock-all-tables` for MyISAM."),
         "database-inconsistent",
         "mysql",
         uses=_MYSQL_DUMP,
@@ -250,6 +328,87 @@ _MYSQL = (
         message("The server is read-only. End the procedure with `SET GLOBAL read_only = OFF`."),
         "database-unusable.*read-only",
         "mysql",
+    ),
+    Mistake(
+        "triggers-not-visible",
+        message(
+            "The dump silently skips the triggers unless its account has the TRIGGER privilege. Dump as root, or run "
+            "`GRANT TRIGGER ON db.* TO account`."
+        ),
+        "missing trigger ",
+        "mysql",
+        uses=LIMITED_DUMP,
+        lacks="--skip-triggers|--triggers=",
+    ),
+    Mistake(
+        "routines-not-visible",
+        message(
+            "The dump has only the routines that its account may read, and that account is not root. Dump as root."
+        ),
+        "missing routine ",
+        "mysql",
+        uses=rf"(?=.*\s(--routines|-R)\b){LIMITED_DUMP}",
+    ),
+    Mistake(
+        "table-options-skipped",
+        message("That drops AUTO_INCREMENT and the tables' options: remove it."),
+        "changed table ",
+        "mysql",
+        options=Options(_MYSQL_OPTIONS, "--skip-opt|--skip-create-options|--compatible"),
+    ),
+    Mistake(
+        "session-settings-skipped",
+        message(
+            "The dump then does not set the time zone, character set or key checks that its load needs: remove it."
+        ),
+        "changed rows|step-failed.*(?i:foreign key)",
+        "mysql",
+        options=Options(_MYSQL_OPTIONS, "--skip-tz-utc|--skip-set-charset|--no-set-names|--skip-opt|--compact"),
+    ),
+    Mistake(
+        "tables-not-replaced",
+        message(
+            "The load then keeps the existing rows and fires the existing triggers. Remove it, and stop the "
+            "application for the load."
+        ),
+        "(changed|outdated|duplicated|returned) rows|step-failed.*ERROR 10(50|62)",
+        "mysql",
+        options=Options(_MYSQL_OPTIONS, "--insert-ignore|--replace|--skip-add-drop-table|--no-create-info|-t"),
+    ),
+    Mistake(
+        "definer-missing",
+        message(
+            "A view or routine belongs to an account that is not back. Dump with `--all-databases "
+            "--flush-privileges`, or create the account before the load."
+        ),
+        _FAILED,
+        printed="specified as a definer",
+    ),
+    Mistake(
+        "packet-too-large",
+        message(
+            "A statement is larger than max_allowed_packet. Pass `--max-allowed-packet=1G` to the dump and the "
+            "client, and run `SET GLOBAL max_allowed_packet = 1073741824` before the load."
+        ),
+        _FAILED,
+        printed="max_allowed_packet",
+    ),
+    Mistake(
+        "gtids-in-dump",
+        message("The dump sets GTID_PURGED, which this server refuses. Dump with `--set-gtid-purged=OFF`."),
+        _FAILED,
+        printed="GTID_PURGED",
+    ),
+    Mistake(
+        "backup-not-prepared",
+        message(
+            "A physical backup is inconsistent until it is prepared. Run the program with `--prepare` before you copy "
+            "it back."
+        ),
+        _FAILED,
+        "mysql",
+        uses="mariabackup|mariadb-backup|xtrabackup",
+        lacks="--prepare",
     ),
 )
 _REDIS = (
@@ -270,10 +429,9 @@ _REDIS = (
             "Redis reads its files only at its start, and overwrites them when it stops. Scale the service to 0, wait "
             "until its container is gone, put the files back, and scale it up."
         ),
-        _ROWS_LOST,
+        "lost while running",
         "redis",
-        uses=r"\.rdb|\btar\b",
-        lacks=r"scale\b.*=0|--replicas[= ]0|stack rm|systemctl stop",
+        uses=r"\.rdb|\.aof|\btar\b",
     ),
     Mistake(
         "log-overrides-snapshot",
@@ -286,6 +444,35 @@ _REDIS = (
         uses=r"dump\.rdb",
         lacks=r"appendonly\.aof(?!\*)",
     ),
+    Mistake(
+        "keys-exported",
+        message(
+            "An export by key covers one database, and only the types and lifetimes that it asks for. Save a snapshot "
+            "with `redis-cli --rdb FILE`."
+        ),
+        "database-differs|query-mismatch",
+        "redis",
+        uses=r"(?i)-cli\b.*\b(scan|keys)\b",
+        lacks=r"[.-]rdb\b",
+    ),
+    Mistake(
+        "redis-accounts-not-saved",
+        message("A snapshot holds no accounts. Set aclfile, run `ACL SAVE`, and back up and restore that file too."),
+        "(missing|changed) account ",
+        "redis",
+        lacks=r"(?is)\A(?=.*acl save).*\.acl",
+    ),
+    Mistake(
+        "log-copied-in-part",
+        message(
+            "Since Redis 7, the log is the whole directory appendonlydir, with its manifest. Save all of it, or use "
+            "`redis-cli --rdb FILE`."
+        ),
+        _ROWS_LOST,
+        "redis",
+        uses=r"\.aof\b",
+        lacks=r"dump\.rdb|--rdb",
+    ),
 )
 _MONGODB = (
     Mistake(
@@ -293,7 +480,7 @@ _MONGODB = (
         _REMOVE_OPTION,
         "missing index |changed collection ",
         "mongodb",
-        uses=_option("mongorestore", "--noIndexRestore|--noOptionsRestore"),
+        options=Options("mongorestore", "--noIndexRestore|--noOptionsRestore"),
     ),
     Mistake(
         "own-account-dropped",
@@ -310,14 +497,14 @@ _MONGODB = (
         message("Accounts and roles are stored in the database admin. Dump and restore the whole server, without it."),
         "missing (account|role|grant) ",
         "mongodb",
-        uses=_option("mongodump|mongorestore", "--db|-d|--nsInclude"),
+        options=Options("mongodump|mongorestore", "--db|-d|--nsInclude|--nsExclude"),
     ),
     Mistake(
         "mongodb-part",
         _REMOVE_OPTION,
         _ROWS_LOST,
         "mongodb",
-        uses=_option("mongodump", r"--excludeCollection\w*|--collection|--query|-c"),
+        options=Options("mongodump|mongorestore", r"--excludeCollection\w*|--collection|--query\w*|--dryRun|-[cq]"),
     ),
     Mistake(
         "exported-as-json",
@@ -329,7 +516,55 @@ _MONGODB = (
     Mistake(
         "documents-not-replaced",
         message("mongorestore never replaces a document that exists. Stop the application, and add `--drop`."),
-        "(changed|missing) rows",
+        "(changed|outdated|returned) rows",
+        "mongodb",
+        uses="mongorestore",
+        lacks="--drop",
+    ),
+    Mistake(
+        "one-mongodb-database",
+        message("That selects a part of the server. Dump and restore all of it."),
+        "missing (database|collection) ",
+        "mongodb",
+        options=Options("mongodump|mongorestore", "--db|-d|--ns(Include|Exclude|From|To)"),
+    ),
+    Mistake(
+        "database-in-uri",
+        message("A database in the URI limits the dump to that database. End the URI with `/?authSource=NAME`."),
+        "missing (database|account|role) ",
+        "mongodb",
+        uses=r"mongodump.*mongodb://[^/\s]+/\w",
+    ),
+    Mistake(
+        "views-made-collections",
+        message("That saves the views as collections, and no real collection: remove it."),
+        "database-differs",
+        "mongodb",
+        options=Options("mongodump", "--viewsAsCollections"),
+    ),
+    Mistake(
+        "compressed-dump-not-read",
+        message("The dump was made with --gzip. Pass `--gzip` to mongorestore too."),
+        "step-failed|no rows",
+        "mongodb",
+        uses="mongodump.*--gzip",
+        lacks="mongorestore.*--gzip|gunzip|zcat",
+    ),
+    Mistake(
+        "dump-directory-not-read",
+        message(
+            "mongorestore skipped files. Give it the directory that `mongodump --out` wrote, or use `--archive` for "
+            "both."
+        ),
+        _FAILED,
+        printed="don't know what to do with",
+    ),
+    Mistake(
+        "documents-in-the-way",
+        message(
+            "Documents with the same unique key were there before the load. Stop the application, and add `--drop`."
+        ),
+        "missing rows|step-failed",
         "mongodb",
         printed="E11000",
         lacks="--drop",
@@ -364,6 +599,55 @@ _SQLITE = (
         "database-unusable.*(?i:writ|read-?only)",
         "sqlite",
     ),
+    Mistake(
+        "sqlite-dump-incomplete",
+        message(
+            "A text export keeps neither row ids nor user_version. Save the file with `sqlite3 FILE '.backup COPY'`."
+        ),
+        "lowered (index|schema-version)",
+        "sqlite",
+        uses=r"\.dump",
+    ),
+    Mistake(
+        "sqlite-part",
+        message(
+            "An export of single tables leaves out the rest, and CSV loses types and NULL. Save the file with "
+            "`sqlite3 FILE '.backup COPY'`."
+        ),
+        "database-differs",
+        "sqlite",
+        uses=r"\.dump +(\w|--data-only)|\.import|sqlite3.*(-csv|\.mode)",
+    ),
+    Mistake(
+        "sqlite-not-empty",
+        message(
+            "The dump was loaded over existing tables. Stop the service, and delete the file with its -wal and -shm "
+            "before the load."
+        ),
+        _FAILED,
+        "sqlite",
+        printed=r"table \S+ already exists|UNIQUE constraint failed",
+    ),
+    Mistake(
+        "sqlite-locked",
+        message(
+            "The application held a lock. Run `sqlite3 -bail -cmd '.timeout 60000'`, and stop the service for the "
+            "restore."
+        ),
+        _FAILED,
+        printed="database is locked",
+    ),
+    Mistake(
+        "replaced-under-application",
+        message(
+            "The application keeps the old file open. Scale its service to 0, wait until its container is gone, put "
+            "the file back, and scale it up."
+        ),
+        "lost while running",
+        "sqlite",
+        uses=r"\b(cp|tar|rsync|mv)\b",
+        lacks=r"\.restore|\.dump",
+    ),
 )
 _ANY_ENGINE = (
     Mistake(
@@ -379,7 +663,7 @@ _ANY_ENGINE = (
     Mistake(
         "terminal-alters-dump",
         message("A terminal changes the bytes of a dump. Use `docker exec -i`, without -t."),
-        f"{_FAILED}|incomplete-backup",
+        _FAILED,
         uses=r"docker exec( -\S+)* (-i?ti?|--tty) .*(dump|\btar\b|--rdb)",
     ),
     Mistake(
@@ -404,7 +688,79 @@ _ANY_ENGINE = (
         "files-excluded",
         message("If that covers the lost files, remove it. Only if they need no backup, list them in data.ignore."),
         "data-missing",
-        uses=_option("tar|rsync|restic|borg|zip|dump", "--exclude[a-z-]*|--skip-[a-z-]+"),
+        options=Options(
+            "tar|rsync|restic|borg|zip|rclone|dump",
+            "--exclude[a-z-]*|--skip-[a-z-]+|--m(ax|in)-size|--cvs-exclude|--no-recursion|--newer[a-z-]*",
+        ),
+    ),
+    Mistake(
+        "privilege-missing",
+        message("The step's database account lacks a privilege. Dump and load as the server's administrator."),
+        _FAILED,
+        printed="permission denied (for|to) |must be (owner|superuser)"
+        "|(?i:error:? (1044|1142|1227|1419))|not authorized on",
+    ),
+    Mistake(
+        "login-refused",
+        message("The server refused the step's login. Pass the password that the service has at that moment."),
+        _FAILED,
+        printed="NOAUTH|WRONGPASS|(?i:error:? 1045|authentication failed)|no password supplied",
+    ),
+    Mistake(
+        "database-not-created",
+        message("The step names no database that exists. Correct the name, or create the database before the load."),
+        _FAILED,
+        printed=r"FATAL: +database \S+ does not exist|Unknown database|No database selected",
+    ),
+    Mistake(
+        "hidden-files-skipped",
+        message(
+            "The shell pattern * skips names that begin with a dot. If those are the lost files, copy `DIRECTORY/.` "
+            "instead."
+        ),
+        "data-missing",
+        uses=r"\b(tar|cp|rsync|zip|mv|scp) [^\n|;&]*[ /]\*(?![\w.*/])",
+        lacks="dotglob",
+    ),
+    Mistake(
+        "existing-files-kept",
+        message("That skips files that exist but differ: remove it."),
+        "data-(stale|changed|truncated)",
+        options=Options(
+            "tar|rsync|cp|unzip|rclone",
+            "--(skip-old|keep-old|keep-newer)-files|--ignore-existing|--size-only|--no-clobber|--update|--append"
+            "|-[arRpv]*[nu][arRpv]*",
+        ),
+    ),
+    Mistake(
+        "deletions-not-copied",
+        message("rsync keeps files that were deleted at the source. Add `--delete`, in the backup and in the restore."),
+        "data-stale.*deleted before",
+        uses=r"\brsync\b",
+        lacks="--delete",
+    ),
+    Mistake(
+        "incremental-archives",
+        message(
+            "Extract the full archive and then every later one, in order, each with `--listed-incremental=/dev/null`."
+        ),
+        "data-(stale|missing)",
+        uses=r"--listed-incremental|\btar\b.* -g ",
+    ),
+    Mistake(
+        "oldest-backup-chosen",
+        message("The restore takes the oldest backup of a sorted list. Take the newest: `ls -t | head -n 1`."),
+        _STALE,
+        uses=r"\bls (?![^|\n]*(?<= )-\w*[tr])[^|\n]*\|( *sort *\|)? *head|\bls -1?t1? [^|\n]*\| *tail -(n ?)?1",
+    ),
+    Mistake(
+        "owners-not-copied",
+        message(
+            "That does not keep owners and modes. As root, use `cp -a`, `rsync -a --numeric-ids` or `tar "
+            "--numeric-owner -p`."
+        ),
+        "data-.*wrong owner or mode",
+        uses=r"(?P<option>docker cp(?! -a)|\bcp -[rR]f?(?= [^-])|rsync -[rvzlt]+(?= )|\bunzip|--no-same-\w+)",
     ),
 )
 MISTAKES = (*_ANY_ENGINE, *_POSTGRESQL, *_MYSQL, *_REDIS, *_MONGODB, *_SQLITE)
