@@ -54,6 +54,10 @@ hooks: [docs/site/hooks.py]
 exclude_docs: |
   site/
   images/*.json
+  /claims-before.toml
+  /measured/**/*.json
+  /nightly/
+  /results/
 
 validation:
   nav: { omitted_files: warn, not_found: warn, absolute_links: warn }
@@ -91,9 +95,7 @@ nav:
       - Isolate a drill: isolation.md
       - Test a backup that goes wrong: faults.md
       - Run in CI: ci.md
-  - Test a real backup:
-      - Test it in a lab: verify.md
-      - Inspect the swarm's state: inspect.md
+  - Test a real backup: verify.md
   - Back up:
       - Every night: nightly-backup.md
       - Before maintenance: maintenance-backup.md

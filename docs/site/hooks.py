@@ -32,6 +32,9 @@ OUTSIDE_SOURCES = {
     "contributing.md": ROOT / "CONTRIBUTING.md",
     "security.md": ROOT / "SECURITY.md",
     "upgrading.md": ROOT / "UPGRADING.md",
+    "launcher.md": ROOT / "container/README.md",
+    "examples/ci.md": ROOT / "examples/ci/README.md",
+    "examples/scenarios.md": ROOT / "examples/scenarios/README.md",
     "examples/procedures.md": ROOT / "examples/procedures/README.md",
     "examples/procedures.ja.md": ROOT / "examples/procedures/README.ja.md",
     "examples/shop.md": ROOT / "examples/shop/README.md",
@@ -43,7 +46,11 @@ GENERATED_EVIDENCE = {
     "run-times.md": "Run times of the scenarios",
     "nightly.md": "Runs of the slow suites",
 }
+# These explain words that the program prints.
+SEARCHABLE_EVIDENCE = ("evidence/method.md", "evidence/upgrade-rules.md")
 _RELATIVE_LINK = re.compile(r"(?<!\\)\]\((?P<path>[\w./-]+)(?P<anchor>(?:#[^)\s]*)?)\)")
+# The site leaves out the raw data, so a link to it becomes text that names the file in a clone.
+_RAW_DATA_LINK = re.compile(r"\[(?P<text>[^][]*)\]\((?:\.\./)?(?P<path>(?:results|measured|nightly)/[^)]+\.json)\)")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
@@ -72,7 +79,8 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
     name = page.file.src_uri
     if name.startswith(f"{COPIES}/"):
         return markdown
-    if name in (*MOVED, *GENERATED_EVIDENCE, "claims.md") or name.startswith("evidence/"):
+    is_evidence = name in (*GENERATED_EVIDENCE, "claims.md") or name.startswith("evidence/")
+    if name in MOVED or (is_evidence and name not in SEARCHABLE_EVIDENCE):
         page.meta["search"] = {"exclude": True}
 
     def replace_link(match: re.Match[str]) -> str:
@@ -81,7 +89,16 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
             raise PluginError(f"{name} links to {target}, which has moved to {MOVED[target]}")
         return f"]({os.path.relpath(target, Path(name).parent)}{match['anchor']})"
 
+    markdown = _RAW_DATA_LINK.sub(_name_raw_data, markdown)
     return _RELATIVE_LINK.sub(replace_link, "\n".join([markdown, "", *_render_redirects(name)]))
+
+
+def _name_raw_data(link: re.Match[str]) -> str:
+    """Return a link's text, with the file's path as its tooltip. Raises PluginError if the file does not exist."""
+    path = f"docs/{link['path']}"
+    if not (ROOT / path).is_file():
+        raise PluginError(f"A page links to {path}, which is not there")
+    return f'<abbr title="{path}">{link["text"]}</abbr>'
 
 
 def _render_evidence() -> dict[str, str]:

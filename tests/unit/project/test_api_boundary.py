@@ -20,7 +20,13 @@ EXAMPLES = [
     ROOT / "scenarios" / "restore" / "test_full_flow.py",
     ROOT / "scenarios" / "restore" / "test_restore_one.py",
 ]
-PAGES = [*(ROOT / "docs").glob("*.md"), ROOT / "docs" / "site" / "api.md", ROOT / "README.md", ROOT / "CONTRIBUTING.md"]
+PAGES = [
+    *(ROOT / "docs").glob("*.md"),
+    ROOT / "docs" / "site" / "api.md",
+    ROOT / "README.md",
+    ROOT / "CONTRIBUTING.md",
+    *ROOT.glob("examples/*/README.md"),
+]
 PYTHON_BLOCK = re.compile(r"^ *```(?:python|py)\b[^\n]*\n(.*?)^ *```", re.DOTALL | re.MULTILINE)
 PUBLIC_NAMES = {"swarmdrill.api", *(f"swarmdrill.api.{name}" for name in api.__all__)}
 RELEASED_MODULES = json.loads((PACKAGE / "compat" / "moves.json").read_bytes())["modules"]

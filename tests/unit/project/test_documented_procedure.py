@@ -1,4 +1,4 @@
-"""The example procedure in docs/scenarios.md works and runs the commands that the page describes."""
+"""The example procedure in examples/scenarios/README.md works and runs the commands that the page describes."""
 
 import re
 from typing import Any
@@ -12,7 +12,7 @@ from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.faulty_steps import InterruptedCopy
 from swarmdrill._internal.procedures.unlocking import UnlockingSteps
 
-PAGE = ROOT / "docs" / "scenarios.md"
+PAGE = ROOT / "examples" / "scenarios" / "README.md"
 
 
 @pytest.fixture

@@ -36,6 +36,13 @@ def test_the_command_reference_has_every_command_and_option(references):
     assert {f"## {name}" for name, subcommand in SUBCOMMANDS.items() if subcommand.help} <= set(committed)
 
 
+def test_a_shared_option_is_described_once_and_named_by_its_commands(references):
+    sections = dict(each.split("\n", 1) for each in references["commands"]())
+    assert [title for title, text in sections.items() if "\n  --node-disk" in text] == ["## Shared options"]
+    assert "--node-disk" in sections["## certify"]
+    assert "--node-disk" not in sections["## inspect"]
+
+
 def code_blocks(markdown):
     return markdown.split("```")[1::2]
 

@@ -1,4 +1,4 @@
-"""Decide the result for a store (a volume or bind mount) by the order of evidence, which docs/data.md describes."""
+"""Decide the result for a store (a volume or bind mount) by the order of evidence (docs/evidence/method.md)."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace

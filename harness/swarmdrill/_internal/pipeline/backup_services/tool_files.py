@@ -1,4 +1,4 @@
-"""Define and read the files in `tools`. Each describes one backup tool, as docs/backup-services.md explains."""
+"""Define and read the files in `tools`. Each describes one backup tool, as CONTRIBUTING.md explains."""
 
 import re
 import tomllib
