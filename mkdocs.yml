@@ -54,7 +54,6 @@ hooks: [docs/site/hooks.py]
 exclude_docs: |
   site/
   images/*.json
-  /claims-before.toml
   /measured/**/*.json
   /nightly/
   /results/
