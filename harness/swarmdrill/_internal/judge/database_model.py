@@ -148,3 +148,4 @@ class DatabaseState:
     skipped: Mapping[str, Text] = field(default_factory=dict)  # by check or object: why it was not checked
     is_replica: bool = False
     is_demoted: bool = False  # it was a primary and is a replica, but no replica was seen to take its place
+    unchanged_seconds: float = 0.0  # since the last reading of the restore, if that had the same contents

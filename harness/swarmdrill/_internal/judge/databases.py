@@ -3,7 +3,7 @@
 Before a restore, the checks ask only whether the backup or upgrade harmed the live database. They know no engine.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
@@ -17,6 +17,7 @@ from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
+from swarmdrill._internal.judge.services import SETTLE_SECONDS
 
 DATABASE_CAUSES = frozenset(
     {
@@ -30,6 +31,7 @@ DATABASE_CAUSES = frozenset(
 )
 _PROBLEMS_OF_THE_DATABASE = ("unavailable", "denied", "missing")  # the others say nothing about its condition
 _MAX_EVIDENCE_LINES = 50
+_RESYNC_SECONDS = 90  # a MySQL replica tries to reconnect only every 60 s
 
 
 @dataclass(frozen=True)
@@ -226,6 +228,20 @@ def compare_databases(baseline: Baseline, now: Observation, store: Store | None 
 
 def check_databases(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Yield the failures, and what could not be checked. Warnings are left out, so that no wait lasts for them."""
-    for comparison in compare_databases(baseline, now):
-        yield from (each for each in comparison.findings() if not each.allowed)
+    comparisons = compare_databases(baseline, now)
+    for comparison in comparisons:
+        for failure in (each for each in comparison.findings() if not each.allowed):
+            yield replace(failure, final_after=failure.final_after and _settle_seconds(comparison, comparisons))
         yield from comparison.not_checked()
+
+
+def _settle_seconds(damaged: DatabaseComparison, comparisons: Sequence[DatabaseComparison]) -> float:
+    """Return how long a database's damage must last to be final. Replication shows no process that could be awaited."""
+    if damaged.state.problem:
+        return QUERY_SETTLE_SECONDS
+    peers = [each for each in comparisons if each is not damaged and each.database.engine == damaged.database.engine]
+    has_intact_peer = any(each.database.has_server and not any(each.findings()) for each in peers)
+    if damaged.state.is_replica and (has_intact_peer or all(each.state.is_replica for each in peers)):
+        return _RESYNC_SECONDS
+    # A server that accepts writes may follow another too, as a logical replica does.
+    return QUERY_SETTLE_SECONDS if has_intact_peer else SETTLE_SECONDS

@@ -227,12 +227,15 @@ class Observer:
                 unmanaged = self.task_reader.unmanaged_containers(node_ids, self._tasks)  # those without a live task
                 observation = replace(observation, unmanaged=unmanaged)
             if observation.leader and not self.read_only:
-                leader = self.cluster.machine(observation.leader)
-                names_by_id = {observation.hosts[name].node_id: name for name in observation.eligible_machines}
-                problem = self._read_section("scheduling", partial(self.scheduling_test.poll, leader, names_by_id))
-                observation = replace(observation, scheduling=problem)  # "" if the test has passed
+                observation = self._test_scheduling(observation)
             probes = self._read_section("probes", self.read_probes)
             return replace(observation, probes=probes, unread=dict(self._read_errors))  # errors, by section
+
+    def _test_scheduling(self, observation: Observation) -> Observation:
+        leader = self.cluster.machine(observation.leader)
+        names_by_id = {observation.hosts[name].node_id: name for name in observation.eligible_machines}
+        problem = self._read_section("scheduling", partial(self.scheduling_test.poll, leader, names_by_id))
+        return replace(observation, scheduling=problem)  # "" if the test has passed
 
     def _responsive_machines(self, observation: Observation) -> list[Machine]:
         hosts = observation.hosts
@@ -255,6 +258,8 @@ class Observer:
                 )
                 result = self._test_workload(result, self.probe_service)
                 result = replace(result, data=self._read_section("data", partial(self.read_data, result)))
+            if basics.scheduling:  # its task may have run meanwhile
+                result = self._test_scheduling(result)
         return replace(result, unread=dict(self._read_errors))
 
     def list_processes(self, basics: Observation) -> list[Process]:

@@ -104,9 +104,7 @@ def _record_deployment(deployment: Deployment) -> Deployment:
     # Setup steps may give only some nodes what a task needs.
     cannot_start = partial(is_permanent_task_error, nodes_differ=context.drill.has_setup_steps)
     try:
-        wait_until_deployed(observer, cannot_start, context.drill.judge.stable_for or 0)
-        _require_supplied_images(deployment)
-        context.data_tracker.seed(context.roles)
+        _seed_and_watch_tasks(deployment, observer, cannot_start)
         deployment = _calibrate_probes(deployment)
     except ConditionNotMet as problem:
         # A permanent task error is the stack's fault. Any other timeout may come from an overloaded lab, which
@@ -123,6 +121,21 @@ def _record_deployment(deployment: Deployment) -> Deployment:
     context.traffic.start(context.declared, context.roles)
     context.data_tracker.start(context.cluster, baseline)
     return replace(deployment, baseline=baseline, usual_processes=usual_processes)
+
+
+def _seed_and_watch_tasks(deployment: Deployment, observer: Observer, cannot_start: Callable[[str], bool]) -> None:
+    """Add the test data, and wait until the tasks are stable. With health checks, both happen at the same time.
+
+    The backup never overlaps this watch, because it would get the blame for a task that crashes by itself.
+    """
+    context = deployment.context
+    stable_for = context.drill.judge.stable_for or 0
+    wait = partial(wait_until_deployed, observer, cannot_start, stable_for)
+    are_stable = wait(trusts_health_checks=bool(context.drill.data.seed) and not stable_for)
+    _require_supplied_images(deployment)
+    context.data_tracker.seed(context.roles, wait_until_stable=None if are_stable else wait)
+    if not are_stable:
+        wait()
 
 
 def _require_supplied_images(deployment: Deployment) -> None:

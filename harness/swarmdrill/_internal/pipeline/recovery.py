@@ -12,7 +12,13 @@ from swarmdrill._internal.judge import checks as judge_checks
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, STABLE_SECONDS, Baseline, Observation, Service
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.services import is_crash_looping, is_deployed, seconds_until_stable, task_error
+from swarmdrill._internal.judge.services import (
+    is_crash_looping,
+    is_deployed,
+    seconds_until_stable,
+    stable_tasks,
+    task_error,
+)
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILITY_POLL_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
@@ -21,6 +27,7 @@ from swarmdrill._internal.pipeline.execution.health_intervals import IntervalSho
 
 # A network path that still fails after this long is recorded as not working in the baseline.
 _PATH_WAIT_SECONDS = 15
+_READY_SECONDS = 3  # a health check can pass against the temporary server that an entry point starts first
 _NETWORK_CHECKS = judge_checks.check_discovery, judge_checks.check_traffic
 _BASELINE_CHECKS = *judge_checks.SWARM_CHECKS, *_NETWORK_CHECKS, judge_checks.check_objects, judge_checks.check_secrets
 
@@ -101,19 +108,28 @@ def wait_for_services(
 
 
 def wait_until_deployed(
-    observer: Observer, is_permanent: Callable[[str], bool] = lambda _: False, stable_for: float = 0
-) -> None:
+    observer: Observer,
+    is_permanent: Callable[[str], bool] = lambda _: False,
+    stable_for: float = 0,
+    *,
+    trusts_health_checks: bool = False,
+) -> bool:
     """Wait until every service is stable or has finished. Raises ConditionNotMet if one cannot start.
 
     `is_permanent` says whether a task error rules out a start. Tasks must stay up for `stable_for` seconds.
     A service that crashes from the start is later reported as not checked.
+    With `trusts_health_checks`, servers whose health checks pass need not be stable yet. Returns whether all are.
     """
+    latest: dict[str, Service] = {}
 
     def cannot_start(service: Service) -> bool:
         return not is_deployed(service) and is_permanent(service.error) and len(service.running) < service.wanted
 
-    def has_started(name: str, service: Service) -> bool:
+    def is_stable(name: str, service: Service) -> bool:
         return is_deployed(service, 0 if name == PROBE_SERVICE else stable_for)  # swarmdrill's own service is exempt
+
+    def has_started(name: str, service: Service) -> bool:
+        return is_stable(name, service) or (trusts_health_checks and _reports_readiness(name, service))
 
     def pause_after(services: Collection[Service]) -> float:
         if any(len(each.running) < each.wanted for each in services):
@@ -121,7 +137,16 @@ def wait_until_deployed(
         return min(seconds_until_stable(services, STABLE_SECONDS), 2 * STABILITY_POLL_SECONDS)
 
     seconds = RECOVERY_SECONDS + STABLE_SECONDS + stable_for
-    wait_for_services(observer, has_started, seconds, cannot_start=cannot_start, pause_after=pause_after)
+    wait_for_services(
+        observer, has_started, seconds, cannot_start=cannot_start, on_poll=latest.update, pause_after=pause_after
+    )
+    return all(is_stable(name, each) or is_crash_looping(each) for name, each in latest.items())
+
+
+def _reports_readiness(name: str, service: Service) -> bool:
+    """Whether every task of a server has passed a health check. No step needs swarmdrill's own service."""
+    checked = [each for each in stable_tasks(service, _READY_SECONDS) if each.startup_seconds]
+    return name == PROBE_SERVICE or (service.always_restarts and len(checked) >= service.wanted)
 
 
 def record_baseline(observer: Observer) -> Observation:

@@ -154,6 +154,8 @@ class Reporting:
             job_junit.drop_traceback(report, call)
         redact_report(report)
         self.result_collector.attach_to(report, item, call)
+        if call.when == "call" and not self._worker_id and item is item.session.items[-1]:
+            self._run_file.start_describing_host()
         return report
 
     def pytest_report_teststatus(self, report: Any) -> tuple[str, str, str] | None:

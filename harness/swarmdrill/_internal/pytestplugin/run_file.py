@@ -2,15 +2,18 @@
 
 import time
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from concurrent.futures import Future
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 import swarmdrill
 from swarmdrill._internal.base import locations, redaction
+from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
@@ -47,10 +50,17 @@ class RunFile:
         self._last_write = time.monotonic()
         self._checkpoint_path: Path | None = None
         self._has_saved_failure = False
+        self._host_facts: Future[dict[str, Any]] | None = None
         self.is_saved = False
         self._daemon_json = ""
         with suppress(UsageProblem):  # the session's preflight check reports it
             self._daemon_json = daemon_json.load_daemon_config(settings).text
+
+    def start_describing_host(self) -> None:
+        """Collect the host's facts in the background. Call it after the last scenario, while its lab is removed."""
+        running = ExitStack()
+        self._config.add_cleanup(running.close)
+        self._host_facts = running.enter_context(in_background(lambda: host_info.describe_lab_host(self._provider())))
 
     def checkpoint_is_due(self, records: Sequence[ScenarioRecord]) -> bool:
         """Whether the session's first failure is not stored yet, or nothing was stored for five minutes."""
@@ -92,7 +102,7 @@ class RunFile:
         remote = remote_workers_of(self._config)  # None unless labs run on other hosts
         remote_hosts = remote.places if remote else {}  # each host's description, by name
         # With several hosts, describe the first: they all have the same packages.
-        host_facts = next(iter(remote_hosts.values()), None) or host_info.describe_lab_host(self._provider())
+        host_facts = next(iter(remote_hosts.values()), None) or self._describe_host()
         return RunRecord(
             id=self._id,
             started=f"{self._started_at:%Y-%m-%dT%H:%M:%SZ}",
@@ -119,6 +129,9 @@ class RunFile:
             daemon_json=self._daemon_json,
             selected=selected_labels(self._config),
         )
+
+    def _describe_host(self) -> dict[str, Any]:
+        return self._host_facts.result() if self._host_facts else host_info.describe_lab_host(self._provider())
 
     def _provider(self) -> Provider:
         if self._settings.reuse:

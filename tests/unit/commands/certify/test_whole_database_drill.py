@@ -1,6 +1,8 @@
 """Complete drills of a database on a simulated swarm: a pass, and each way to fail or to prove nothing."""
 
 import json
+import time
+from dataclasses import replace
 from itertools import count
 
 import pytest
@@ -11,6 +13,8 @@ from fakes.simulator.daemon import volume_path
 from fakes.simulator.files import ShellError
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.commands.certify.run import run_drill
+from swarmdrill._internal.judge.observation import STABLE_SECONDS
+from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.data.databases import remote
 from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport, Ignored
@@ -382,3 +386,46 @@ def test_a_pattern_that_ignores_every_row_proves_nothing(drill):
     assert "Narrow these patterns: *log*" in drill.outcome.coverage[0].detail
     assert "ignores *log* in database app_db (objects: 1; rows: 9, in table blog.posts)" in drill.outcome.assumptions
     assert (drill.outcome.databases[0].rows_ignored, drill.outcome.databases[0].objects_ignored) == (9, 1)
+
+
+def time_seed(drill, *, has_health_check, ready_after=0):
+    """Return the times of the deployment, of each attempt to add an order, and of the baseline."""
+    times = {"orders": []}
+
+    def add_order(_):
+        times["orders"].append(time.time() - times["deployed"])
+        if times["orders"][-1] < ready_after:
+            raise ShellError("ERROR: no such table")
+
+    def healthy_run(_reader, container, _task):
+        return replace(container.as_task_run(), startup_seconds=0.1 if has_health_check else 0)
+
+    drill.project.patch.setattr(TaskReader, "_healthy_run", healthy_run)
+    drill.project.handlers.add("add-order", add_order)
+    drill.project.when("deploy stack", lambda: times.update(deployed=time.time()))
+    drill.project.when("wait until the baseline", lambda: times.update(baseline=time.time() - times["deployed"]))
+    return times
+
+
+@pytest.mark.parametrize("has_health_check", [True, False])
+def test_only_healthy_servers_are_seeded_while_they_are_watched(drill, has_health_check):
+    times = time_seed(drill, has_health_check=has_health_check)
+    assert drill.run() == [PASS]
+    assert (times["orders"][0] < STABLE_SECONDS) is has_health_check
+    assert times["baseline"] >= STABLE_SECONDS
+
+
+def test_seed_that_ran_too_early_continues_once_the_tasks_are_stable(drill):
+    times = time_seed(drill, has_health_check=True, ready_after=STABLE_SECONDS)
+    assert drill.run() == [PASS]
+    assert times["orders"][0] < STABLE_SECONDS <= times["orders"][1]
+    assert drill.outcome.databases[0].rows == 3
+
+
+def test_seed_that_fails_on_stable_tasks_is_a_bad_request(drill):
+    drill.project.handlers.add("add-order", refuse)
+    drill.project.patch.setattr(
+        TaskReader, "_healthy_run", lambda _, each, __: replace(each.as_task_run(), startup_seconds=1)
+    )
+    with pytest.raises(UsageProblem, match=r"data\.seed\.0"):
+        drill.run()

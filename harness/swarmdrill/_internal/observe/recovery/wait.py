@@ -11,6 +11,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge.checks import ALL_CHECKS, Assessment, Check, assess, check_containers, check_id
 from swarmdrill._internal.judge.data import DATA_CAUSES
+from swarmdrill._internal.judge.databases import DATABASE_CAUSES, compare_databases
 from swarmdrill._internal.judge.failing_tasks import TaskState
 from swarmdrill._internal.judge.observation import (
     PROBE_SERVICE,
@@ -19,10 +20,12 @@ from swarmdrill._internal.judge.observation import (
     Observation,
     UnmanagedContainer,
 )
+from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.reasons import Reason, Severity, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.services import SETTLE_SECONDS, is_crash_looping, seconds_until_stable
 from swarmdrill._internal.observe.observer import Observer
+from swarmdrill._internal.observe.recovery.late_data import LateDataWatch
 
 RECOVERY_SECONDS = 210  # an election and node registration take about 30 s, which leaves services 180 s
 _LONGEST_GRACE_SECONDS = 900
@@ -111,8 +114,8 @@ class _RecoveryPoller:
     conclusive_at: float = _NEVER  # when all the failures in `failing_since` have lasted long enough
     announced: set[str] = field(default_factory=set)  # the names of services, and the keys of other failures
     has_damaged_data: bool = False  # at the last full observation
-    has_announced_work: bool = False
-    unfinished_work_at: float = _NEVER  # when a process that might still bring the data back was last seen
+    late_data: LateDataWatch = field(default_factory=LateDataWatch)
+    full_observation_seconds: float = 0.0  # how long the last one took
 
     def poll(self) -> Answer[Observation]:
         """Return `Done` once the verdict cannot change.
@@ -124,18 +127,24 @@ class _RecoveryPoller:
         if time.monotonic() - self.last_basic_observation_at < self.pause_seconds and not has_become_conclusive:
             return NotYet(self.pending_reason)
         observation, failures = self._observe_basics()
-        if not has_become_conclusive and not self._is_full_observation_due(failures):
+        is_due = self._can_overlap_scheduling_test(observation) or self._is_full_observation_due(failures)
+        if not has_become_conclusive and not is_due:
             self.pending_reason = join_messages((each.text for each in failures), if_empty=self.pending_reason)
             return NotYet(self.pending_reason)
+        began = self.last_basic_observation_at
         if self.has_damaged_data:  # before the data is read, or work that ends in between would be missed
-            self._watch_unfinished_work(observation)
+            self.late_data.add_unfinished_work(self.observer.find_unfinished_work(observation), began)
         observation = self.observer.add_details(observation)
         self.last_full_observation_at = time.monotonic()
+        self.full_observation_seconds = self.last_full_observation_at - began
         self.basic_failure_count = len(failures)
+        if observation.data:
+            self.late_data.add_reading(observation.data, began)
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
         self.has_damaged_data = any(each.cause in DATA_CAUSES for each in assessment.failures)
         self.pending_reason = join_messages(assessment.problems)  # failures, and required checks that could not run
+        self._update_conclusive_time(observation, assessment)
         if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_failures(assessment):
             return Done(observation)
         self._announce_conclusive_failures(assessment.failures)
@@ -174,18 +183,6 @@ class _RecoveryPoller:
             self.pause_seconds = min(slow_pause, observation_seconds + until_stable)
         return observation, failures
 
-    def _watch_unfinished_work(self, observation: Observation) -> None:
-        if not (processes := self.observer.find_unfinished_work(observation)):
-            return
-        # The application's own short commands, which the baseline may have missed, are no news.
-        lasting = [each for each in processes if each.seconds >= SETTLE_SECONDS]
-        if lasting and not self.has_announced_work:
-            self.has_announced_work = True
-            names = (message("{name} on {machine}", name=each.name, machine=each.machine) for each in lasting)
-            text = message("still running: {names:,}", names=list(dict.fromkeys(names)))
-            trace.notify(message("the data may still arrive"), text)
-        self.unfinished_work_at = self.last_basic_observation_at
-
     def _announce_failing_services(self, observation: Observation, failures: Sequence[Reason]) -> None:
         """Show at once why a service keeps failing. The wait goes on: it may only lack a database that is starting."""
         for failure in failures:
@@ -209,11 +206,19 @@ class _RecoveryPoller:
     def _conclusive_time(self, failure: Reason) -> float:
         return self.failing_since[failure.key] + self.observer.cluster.clock.seconds(failure.final_after or 0)
 
+    def _can_overlap_scheduling_test(self, observation: Observation) -> bool:
+        """Whether the first observation lacks only the test's new task, which can start during the full observation."""
+        if self.last_full_observation_at != _NEVER or not observation.scheduling:
+            return False
+        return not assess(self.baseline, replace(observation, scheduling=""), self.checks).failures
+
     def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
         """Whether a full observation is due: after an interval, or as soon as the basic failures have ended."""
         # Once the tasks run on damaged data, a probe that still fails can become conclusive.
         if len(basic_failures) < self.basic_failure_count and (self.has_damaged_data or not basic_failures):
             return True
+        if 0 < self.conclusive_at - time.monotonic() < self.full_observation_seconds:
+            return False  # it would delay the one that decides
         scaled = self.observer.cluster.clock.seconds
         # Only a failure that needs an operator has a `final_after`.
         needs_operator = bool(self.failing_since) or any(each.final_after for each in basic_failures)
@@ -245,15 +250,31 @@ class _RecoveryPoller:
             for each in assessment.failures
         )
 
-    def _is_verdict_decided(self, assessment: Assessment) -> bool:
-        """Update `failing_since`, and return whether the conclusive failures give the same verdict as all failures."""
-        now = self.last_basic_observation_at
+    def _update_conclusive_time(self, observation: Observation, assessment: Assessment) -> None:
+        """Set `failing_since` and `conclusive_at` after a full observation."""
+        scaled = self.observer.cluster.clock.seconds
         needing_operator = [each for each in assessment.failures if each.final_after]  # the others may still heal
-        self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in needing_operator}
-        self.conclusive_at = max(map(self._conclusive_time, needing_operator), default=_NEVER)
+        self.failing_since = {each.key: self._first_seen(each, observation) for each in needing_operator}
+        times = [*map(self._conclusive_time, needing_operator)]
         if self.has_damaged_data:
-            settled_at = self.unfinished_work_at + self.observer.cluster.clock.seconds(SETTLE_SECONDS)
-            self.conclusive_at = max(self.conclusive_at, settled_at)
-        if now < self.conclusive_at:
-            return False  # a failure is conclusive only once it has lasted for its `final_after` seconds
-        return bool(needing_operator) and derive_verdict(needing_operator) is derive_verdict(assessment.failures)
+            times.append(self.late_data.last_sign_at + scaled(SETTLE_SECONDS))
+        if len(needing_operator) < len(assessment.failures):  # a service that is still starting may load a database
+            of_databases = (each for each in needing_operator if each.cause in DATABASE_CAUSES)
+            times += [self.failing_since[each.key] + scaled(QUERY_SETTLE_SECONDS) for each in of_databases]
+        self.conclusive_at = max(times, default=_NEVER)
+
+    def _first_seen(self, failure: Reason, observation: Observation) -> float:
+        """Return since when a failure has lasted. The last reading of the restore may have had it already."""
+        if failure.key in self.failing_since:
+            return self.failing_since[failure.key]
+        databases = compare_databases(self.baseline, observation)
+        unchanged = (each.state.unchanged_seconds for each in databases if str(each.database) == failure.subject)
+        # Half of the time remains in any case, in which to look for unfinished work.
+        return self.last_basic_observation_at - min(min(unchanged, default=0), SETTLE_SECONDS / 2)
+
+    def _is_verdict_decided(self, assessment: Assessment) -> bool:
+        """Whether the failures that need an operator have lasted long enough, and no other could change the verdict."""
+        needing_operator = [each for each in assessment.failures if each.final_after]
+        if not needing_operator or self.last_basic_observation_at < self.conclusive_at:
+            return False
+        return derive_verdict(needing_operator) is derive_verdict(assessment.failures)

@@ -7,7 +7,7 @@ initial data, and its `change` steps modify it before each backup.
 
 import hashlib
 import shlex
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -48,11 +48,17 @@ def run_steps(declared_data: DeclaredData, key: str, roles: MachineRoles, backup
     run_private_steps(declared_data, getattr(declared_data.data, key), ("data", key), roles, backup_number)
 
 
+def run_seed_step(declared: DeclaredData, number: int, roles: MachineRoles) -> None:
+    """Run one step of `data.seed`. Raises UsageProblem if it fails."""
+    for runs in _run_each_step(declared, [(number, declared.data.seed[number])], ("data", "seed"), roles, 0):
+        require_steps_succeeded(runs)
+
+
 def run_private_steps(
     declared: DeclaredData, steps: Sequence[DataStep], key_path: KeyPath, roles: MachineRoles, backup_number: int
 ) -> None:
     """Run the data or disaster steps at `key_path` in drill.yaml, unrecorded. Raises UsageProblem if one fails."""
-    for runs in _run_each_step(declared, steps, key_path, roles, backup_number):
+    for runs in _run_each_step(declared, enumerate(steps), key_path, roles, backup_number):
         require_steps_succeeded(runs)
 
 
@@ -60,7 +66,7 @@ def try_change_after_restore(declared: DeclaredData, roles: MachineRoles, backup
     """Run `data.change`, and return a finding if a step fails. Its output stays out of the reports."""
     finding = partial(Reason, Cause.CHANGE_FAILED, allowed=not declared.data.databases)
     try:
-        for runs in _run_each_step(declared, declared.data.change, ("data", "change"), roles, backup_number):
+        for runs in _run_each_step(declared, enumerate(declared.data.change), ("data", "change"), roles, backup_number):
             for run in (each for each in runs if not each.succeeded and not each.step.allow_failure):
                 why = run.result.interruption or message(
                     "it exits with code {status}", status=run.result.exit_code or 0
@@ -77,11 +83,15 @@ def try_change_after_restore(declared: DeclaredData, roles: MachineRoles, backup
 
 
 def _run_each_step(
-    declared: DeclaredData, steps: Sequence[DataStep], key_path: KeyPath, roles: MachineRoles, backup_number: int
+    declared: DeclaredData,
+    numbered_steps: Iterable[tuple[int, DataStep]],
+    key_path: KeyPath,
+    roles: MachineRoles,
+    backup_number: int,
 ) -> Iterator[Sequence[StepRun]]:
     variables = {**servers.step_variables(declared.drill.drill), "BACKUP": str(backup_number)}
     phase = str(key_path[1]) if key_path[0] == "data" else "disaster"  # "seed", "change" or "disaster"
-    for number, step in enumerate(steps):
+    for number, step in numbered_steps:
         command, machines = step.run, step.on
         if step.service:  # run the step in one of the service's containers, through `docker exec`
             service = min(declared.resolve_services(step.service))  # the preflight check allows only one match

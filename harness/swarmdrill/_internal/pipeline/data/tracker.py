@@ -17,7 +17,7 @@ from pathlib import Path, PurePosixPath
 from uuid import uuid4
 
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.data import compare_store, count_files, damage_kind
 from swarmdrill._internal.judge.data_model import (
@@ -91,8 +91,27 @@ class DataTracker:
         self._restored: RestoredData | None = None  # from `follow` until the next backup
         self._differing_paths: dict[tuple[_Place, str], Mapping[FileGroup, list[str]]] = {}  # by original and machine
 
-    def seed(self, roles: MachineRoles) -> None:
-        """Run the `data.seed` steps to create the initial data. Raises UsageProblem."""
+    def seed(self, roles: MachineRoles, wait_until_stable: Callable[[], object] | None = None) -> None:
+        """Run the `data.seed` steps to create the initial data. Raises UsageProblem.
+
+        `wait_until_stable` is for tasks that have only passed their health checks so far, which may be too lenient.
+        If a step fails, it is called, and the seed continues with that step.
+        """
+        self._read_unseeded(roles)
+        for number in range(len(self._declared.data.seed)):
+            try:
+                commands.run_seed_step(self._declared, number, roles)
+            except UsageProblem:
+                if wait_until_stable is None:
+                    raise
+                trace.notify(message("the tasks are not stable yet"), message("the step runs again once they are"))
+                wait_until_stable()
+                wait_until_stable = None
+                if number == 0:  # the application may have set up its database meanwhile
+                    self._read_unseeded(roles)
+                commands.run_seed_step(self._declared, number, roles)
+
+    def _read_unseeded(self, roles: MachineRoles) -> None:
         data = self._declared.data
         if data.queries and (data.seed or data.change):
             with _private_read_step():
@@ -100,7 +119,6 @@ class DataTracker:
         if data.seed and self._declared.lists_data:
             with _private_read_step():
                 self.databases.before_seed(roles.cluster)
-        commands.run_steps(self._declared, "seed", roles, backup_number=0)
 
     def start(self, cluster: Cluster, observation: Observation) -> None:
         """Find the deployed swarm's stores. Raises UsageProblem if one that `data:` lists cannot be checked."""

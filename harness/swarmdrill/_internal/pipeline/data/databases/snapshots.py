@@ -36,6 +36,12 @@ class Snapshot:
         """Return the digest of a table's rows, which is empty if it has none or does not exist."""
         return self.tables[table].digest if self.count(table) else ""
 
+    def has_same_contents(self, other: "Snapshot") -> bool:
+        """Whether both have the same rows, writes and names of objects. A quick reading lacks some objects."""
+        has_same_rows = all(self.digest(each) == other.digest(each) for each in {*self.tables, *other.tables})
+        has_same_objects = self.reading.definitions.keys() == other.reading.definitions.keys()
+        return has_same_rows and has_same_objects and self.reading.writes == other.reading.writes
+
     def read_rows(self, table: str) -> Iterator[list[Row]]:
         """Yield a table's rows in batches."""
         for start in range(0, self.count(table), ROWS_PER_PART):

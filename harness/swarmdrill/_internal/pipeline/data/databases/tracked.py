@@ -157,7 +157,7 @@ class TrackedDatabase:
     def read_restored_state(
         self, cluster: Cluster, task: RunningContainer, record: RestoreRecord | None
     ) -> DatabaseState:
-        is_listed = self.found.is_listed
+        is_listed, began = self.found.is_listed, time.time()
         snapshot = self.read(
             cluster, task, contents=True, integrity=True, try_login=is_listed, try_write=self.may_write
         )
@@ -167,6 +167,8 @@ class TrackedDatabase:
             history = self.history_with(record, task.machine)
             contents = compare_contents(history, snapshot)
             state = replace(state, contents=contents)
+            if history.restore and snapshot.has_same_contents(history.restore[-1]):
+                state = replace(state, unchanged_seconds=round(began - history.restore[-1].taken_at, 1))
             readings = (*history.restore, snapshot)
             self.differing_keys = tuple(name_differing_keys(self.found.name, contents, history.last_backup, readings))
             if self.describe().permitted_lag:
