@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.databases import compare_databases
-from swarmdrill._internal.judge.evidence_order import Evidence, find_losses, weigh
+from swarmdrill._internal.judge.evidence_order import Evidence, advise_on_doubt, find_losses, weigh
 from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
@@ -63,12 +63,15 @@ def find_unproven_data(checkpoints: Sequence[Checkpoint], *, strict_only: bool =
         return
     data = checkpoints[-1].baseline.data
     for store in [each for each in data.stores if each.is_listed and data.destroyed_copies(each)]:
-        status, why = weigh(Evidence(store, checkpoints, includes_warnings=False))
+        evidence = Evidence(store, checkpoints, includes_warnings=False)
+        status, why = weigh(evidence)
         if status is not Coverage.NOT_CHECKED and not strict_only:
-            status, why = weigh(Evidence(store, checkpoints))
+            evidence = Evidence(store, checkpoints)
+            status, why = weigh(evidence)
         if status is Coverage.NOT_CHECKED:
             text = message("{name}: {why}", name=str(store), why=why)
-            yield Reason(Cause.DATA_NOT_PROVEN, text, evidence=(text,), subject=str(store))
+            advice = advise_on_doubt(evidence)
+            yield Reason(Cause.DATA_NOT_PROVEN, text, evidence=(text,), subject=str(store), specific_advice=advice)
 
 
 def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from swarmdrill._internal.base.messages import join_messages, message
+from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.judge.data import (
     compare_store,
     copies_in_use,
@@ -125,7 +125,7 @@ def _describe_survivors(evidence: Evidence) -> str:
     return message("It was in place on {machines:,} before the restore began", machines=evidence.survivors)
 
 
-def _method_cannot_be_trusted(evidence: Evidence) -> str:
+def _database_was_copied_live(evidence: Evidence) -> str:
     for each in evidence.databases:
         database = each.database
         is_unsafe = database.copied_by and not database.accepted_copy and not _was_loaded_from_dump(evidence, each)
@@ -136,6 +136,10 @@ def _method_cannot_be_trusted(evidence: Evidence) -> str:
                 program=database.copied_by,
                 name=str(database),
             )
+    return ""
+
+
+def _files_arrived_late(evidence: Evidence) -> str:
     if not any(each.kind == "file" for each in evidence.files) or not _files_came_from_backup(evidence):
         return ""
     in_use = copies_in_use(evidence.store, evidence.baseline, evidence.now)
@@ -267,7 +271,8 @@ ORDER_OF_EVIDENCE: Sequence[tuple[Callable[[Evidence], str], Coverage]] = (
     (_damage_was_seen, Coverage.LOST),
     (_was_not_read, Coverage.NOT_CHECKED),
     (_was_not_destroyed, Coverage.NOT_EXERCISED),
-    (_method_cannot_be_trusted, Coverage.NOT_CHECKED),
+    (_database_was_copied_live, Coverage.NOT_CHECKED),
+    (_files_arrived_late, Coverage.NOT_CHECKED),
     (_application_may_hide_a_loss, Coverage.NOT_CHECKED),
     (_users_data_is_back, Coverage.RESTORED),
     (_only_the_marker_can_tell, Coverage.RESTORED),
@@ -284,3 +289,24 @@ def weigh(evidence: Evidence) -> tuple[Coverage, str]:
         restored = message("It was restored on {machines:,}", machines=[each.machine for each in evidence.destroyed])
         return Coverage.NOT_EXERCISED, join_messages([_describe_survivors(evidence), restored])
     return result, why
+
+
+def advise_on_doubt(evidence: Evidence) -> Message | None:
+    """Return how to prove a store that is not proven; None if there is nothing to add to its explanation."""
+    rule = next(rule for rule, _ in ORDER_OF_EVIDENCE if rule(evidence))
+    if rule is _was_not_read:
+        return None
+    if rule is _database_was_copied_live:
+        return message("Recipe: {pages:,}", pages=["docs/recipes.md"])
+    if rule is _files_arrived_late:
+        return message(
+            "Scale the service to 0 while its files are restored, or read them through the application in data.queries."
+        )
+    contents = (each.required_contents for each in evidence.databases if each.required_contents)
+    if rule is _application_may_hide_a_loss or any(count_rows(each, Fate.UNPROVEN) for each in contents):
+        return message("Scale the application to 0 before the restore, and start it only when all data is back.")
+    if _database_doubt(evidence):
+        return None
+    if _other_data_locations(evidence):
+        return message("Mount the volume at the path where the service keeps its data.")
+    return message("Write test data with data.seed, and read it back with data.queries.")

@@ -13,12 +13,14 @@ from swarmdrill._internal.cli.certify.output import format_certificate
 from swarmdrill._internal.cli.certify.verdict_summary import summarize_certificate
 from swarmdrill._internal.commands.certify.certificate import page
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, add_faults, build_certificate
+from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import NEVER_COMPARED, Coverage, CoverageRow, NotChecked
 from swarmdrill._internal.pipeline.faults.outcome import FaultFinding, FaultReport, TrialResult
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, Outage, StepErrors, StoredPhase, StoredReason
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
 from swarmdrill._internal.reports.answer import Style
 
 DISASTER = Disaster.STACK_REMOVED
@@ -105,10 +107,10 @@ def test_summary_with_many_remarks_hides_no_assumption_or_warning(
         certificate = replace(certificate, faults=FaultReport(DrillVerdict.RESTORES, DISASTER, trials))
     text = format_certificate(certificate, REPORTS)
 
-    assert len(text.splitlines()) == 7 + assumption_count + 2 * warning_count + bool(causes) + has_faults
+    assert len(text.splitlines()) == 9 + assumption_count + 2 * warning_count + bool(causes) + has_faults
     for expected in (*assumptions, *causes, "stand-ins"):
         assert expected in text
-    assert "substituted: a; b; c" in text
+    assert re.findall("substituted: (.*)", text) == ["a", "b", "c"]
     assert ("faults passed: " in text) is has_faults
 
 
@@ -336,3 +338,27 @@ def test_what_no_run_compares_is_only_on_the_page(make_certificate: MakeCertific
     certificate = make_certificate(replace(COLD_BACKUP, not_checked=[NotChecked("template1", NEVER_COMPARED)]))
     assert "template1" not in format_certificate(certificate, REPORTS)
     assert "template1" in page.render(certificate)
+
+
+@pytest.mark.parametrize(
+    ("counts", "is_back"),
+    [
+        ({"rows": 9, "rows_matched": 1, "rows_lost": 8}, True),
+        ({"rows": 0, "rows_matched": 0, "rows_lost": 0}, True),
+        ({"rows": 0, "rows_matched": 0, "rows_lost": 9, "writes_restored": 5}, False),
+        ({}, False),
+    ],
+)
+def test_lost_or_unread_database_is_not_called_back(
+    make_certificate: MakeCertificate, counts: dict[str, int], is_back: bool
+) -> None:
+    outcome = replace(NEVER_ARCHIVED, databases=[DatabaseResult("app_db", "manager1", "redis", **counts)])
+    assert ("Back  database app_db" in format_certificate(make_certificate(outcome), REPORTS)) is is_back
+
+
+def test_routine_substitutions_are_only_on_the_page(make_certificate: MakeCertificate) -> None:
+    certificate = make_certificate(COLD_BACKUP, substitutions=[f"app_db: {each}" for each in ROUTINE_CHANGES])
+    text = format_certificate(certificate, REPORTS)
+    assert "substituted" not in text
+    assert "not checked: Service VIPs and ingress" in text
+    assert "not from a registry" in page.render(certificate)

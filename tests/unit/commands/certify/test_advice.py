@@ -9,13 +9,23 @@ import pytest
 
 from nightly.databases.__main__ import RECORDINGS
 from nightly.databases.cases import cases
+from nightly.faults.cases import load_cases
 from product.checkout import ROOT
-from swarmdrill._internal.commands.certify.advice.diagnosis import add_advice, choose_advice, read_commands
+from swarmdrill._internal.commands.certify.advice.diagnosis import (
+    add_advice,
+    advise_on_errors,
+    choose_advice,
+    read_commands,
+)
+from swarmdrill._internal.commands.certify.advice.faults import add_fault_advice
 from swarmdrill._internal.commands.certify.advice.mistakes import MISTAKES, RECIPES, Evidence
 from swarmdrill._internal.commands.certify.advice.shell_text import expand
+from swarmdrill._internal.judge.coverage import find_unproven_data
+from swarmdrill._internal.judge.faults.properties import judge_faults
 from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines
+from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
 PAGE = (ROOT / "docs" / "recipes.md").read_text(encoding="utf-8")
 ROWS = "missing rows of table orders"
@@ -55,6 +65,7 @@ IN_COMMANDS = {
         "no-snapshot": ("database-inconsistent", "mysqldump", "mariabackup --prepare"),
     },
     "redis": {
+        "container-started-by-hand": ("procedure-changed-the-swarm: no longer manages", "docker start a", "docker ps"),
         "redis-accounts-not-saved": (
             "missing account clerk",
             "redis-cli --rdb a",
@@ -229,3 +240,48 @@ def test_advice_for_a_recorded_drill(tmp_path, name, said, not_said):
     advice = " ".join(each.advice for each in add_advice(failures, recording.checkpoints, [], commands, "volumes-lost"))
     assert said in advice
     assert not_said not in advice
+
+
+@pytest.mark.parametrize(
+    ("name", "said"),
+    [
+        ("busy-tables-running", "Scale the application to 0"),
+        ("unread-files-strict", "while its files are restored"),
+        ("volume-at-unused-path", "Mount the volume at the path"),
+        ("empty-dump-behind-defaults", "Write test data"),
+    ],
+)
+def test_unproven_data_gets_the_advice_for_its_doubt(name, said):
+    (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{name}.json.gz").read_bytes()))
+    (advice,) = {each.advice for each in find_unproven_data(recording.checkpoints)}
+    assert said in advice
+
+
+@pytest.mark.parametrize(
+    ("name", "said", "fix"),
+    [
+        ("unchecked-dump", "A pipeline returns", "set -o pipefail"),
+        ("upload-without-trap", "has no trap", "trap start EXIT"),
+        ("lock-directory", "outlives a killed backup", "flock -n 9"),
+        ("unfinished-newest", "straight to its final name", "mv a.new a"),
+    ],
+)
+def test_advice_for_a_recorded_fault(name, said, fix):
+    case = load_cases()[name]
+    drill = read_drill(case.drill_file)
+    commands = read_commands(drill, [SimpleNamespace(phase="backup", step=each) for each in drill.drill.backup])
+    judgement = judge_faults(case.read_recording())
+
+    def advise(text):
+        return " ".join(each.advice for trial in add_fault_advice(judgement, text).trials for each in trial.violations)
+
+    assert said in advise(commands)
+    assert said not in advise(f"{commands}\n{fix}")
+
+
+def test_advice_on_a_private_error_quotes_nothing():
+    error = 'ERROR: role "private_name" does not exist'
+    result = SimpleNamespace(error_lines=[error], output_tail=error)
+    advice = advise_on_errors(SimpleNamespace(phase="restore", succeeded=False, result=result))
+    assert "pg_dumpall --globals-only" in advice
+    assert "private_name" not in advice

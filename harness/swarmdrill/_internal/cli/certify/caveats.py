@@ -6,27 +6,29 @@ stack run in the lab, such as a stand-in: a stub in place of an image. A gap is 
 
 from collections.abc import Iterator, Sequence
 
-from swarmdrill._internal.base.messages import Message, from_stored_text, join_messages, message
+from swarmdrill._internal.base.messages import Message, from_stored_text, message
 from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import STAND_IN_CAVEAT, Certificate, DisasterResult
 from swarmdrill._internal.commands.certify.certificate.explanation import summarize_step_errors
 from swarmdrill._internal.commands.certify.step_errors import without_harmless_errors
 from swarmdrill._internal.judge.coverage import worst_rows
-from swarmdrill._internal.judge.reasons import DrillVerdict
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import Coverage, CoverageRow, NotChecked
 from swarmdrill._internal.judge.wording import not_checked_lines, select_relevant
+from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
 from swarmdrill._internal.reports.answer import Label, Row, fix_rows, with_id
 
 _MAX_NAMES = 6
 
 
 def caveat_rows(certificate: Certificate) -> Iterator[Row]:
-    """Yield every warning, assumption and substitution, and the names of what was not tested."""
+    """Yield the warnings, assumptions and notable substitutions, and the names of what was not tested."""
     results = certificate.disasters
     findings = (each for result in results for each in sentences.findings_of(certificate, result))
     for group in sentences.group_reasons(reason for each in findings if each.is_warning for reason in each.reasons):
         yield from Label.WARNING.rows(with_id(sentences.prefix_with_machine(each), each.id) for each in group)
-        yield from fix_rows(each.advice for each in group)
+        # Unproven data without advice of its own has the next step in its text.
+        yield from fix_rows(each.advice for each in group if each.advice != Cause.DATA_NOT_PROVEN.advice)
     for warning in certificate.faults.warnings if certificate.faults else ():
         yield Label.WARNING, with_id(warning.text, warning.id)
         yield from fix_rows([warning.advice])
@@ -38,8 +40,8 @@ def caveat_rows(certificate: Certificate) -> Iterator[Row]:
     yield from Label.WARNING.rows(message("{name}: {why}", name="docker", why=line) for line in docker_failures)
     yield from Label.NOTE.rows(remark for result in results for remark in result.remarks)
     yield from Label.NOTE.rows(certificate.assumptions)
-    if certificate.substitutions:
-        yield Label.NOTE, message("substituted: {what}", what=join_messages(certificate.substitutions))
+    notable = (each for each in certificate.substitutions if not results or not each.endswith(ROUTINE_CHANGES))
+    yield from Label.NOTE.rows(message("substituted: {what}", what=each) for each in notable)
     failed = (each for each in results if each.verdict is not DrillVerdict.RESTORES)
     yield from Label.NOTE.rows(
         line for each in failed for line in not_checked_lines(_select_unchecked(certificate, each))
@@ -48,7 +50,7 @@ def caveat_rows(certificate: Certificate) -> Iterator[Row]:
 
 
 def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
-    """Yield one line naming what was skipped, has an unknown result, or was not exercised (no restore proved it)."""
+    """Yield a line each for what was skipped, has an unknown result, or was not exercised (no restore proved it)."""
     # A coverage row says how well one item, such as a volume, was tested. Keep each item's worst row of all disasters.
     rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
     unchecked = [*_list_unchecked(certificate, rows)]
@@ -57,13 +59,12 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     if certificate.faults:
         not_exercised += certificate.faults.not_exercised
     left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
-    parts = [message("not tested in this run: {names}", names=_abbreviate(left_out))] if left_out else []
+    if left_out:
+        yield message("not tested in this run: {names}", names=_abbreviate(left_out))
     if unchecked:
-        parts.append(message("not checked: {names}", names=_abbreviate(unchecked)))
+        yield message("not checked: {names}", names=_abbreviate(unchecked))
     if not_exercised:
-        parts.append(message("not exercised: {names}", names=_abbreviate(not_exercised)))
-    if parts:
-        yield join_messages(parts)
+        yield message("not exercised: {names}", names=_abbreviate(not_exercised))
 
 
 def _list_unchecked(certificate: Certificate, rows: Sequence[CoverageRow]) -> Iterator[Message]:
@@ -77,7 +78,8 @@ def _list_unchecked(certificate: Certificate, rows: Sequence[CoverageRow]) -> It
             else:
                 yield from_stored_text(item.what)
     for row in rows:
-        if row.status is Coverage.NOT_CHECKED:
+        has_warning = f"{row.kind} {row.name}" in certificate.unproven
+        if row.status is Coverage.NOT_CHECKED and not has_warning:
             yield message("{kind} {name}", kind=row.kind, name=row.name)
 
 

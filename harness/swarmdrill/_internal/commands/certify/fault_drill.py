@@ -15,6 +15,8 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message, summarize_error
+from swarmdrill._internal.commands.certify.advice.diagnosis import read_commands
+from swarmdrill._internal.commands.certify.advice.faults import add_fault_advice, add_faultless_advice
 from swarmdrill._internal.judge.database_results import list_ignored
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
@@ -96,6 +98,8 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     if is_untested and judgement.verdict is DrillVerdict.RESTORES:
         recording = replace(recording, doubts=(message("None of the requested faults applies to this drill"),))
         judgement = judge_faults(recording)
+    if judgement.verdict is not DrillVerdict.RESTORES:
+        judgement = _add_advice(judgement, recording, context, disaster.value)
     _trace_results(judgement)
     report = FaultReport.from_judgement(judgement, disaster, assumptions)
     return FaultOutcome(
@@ -103,6 +107,16 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
         recording.dump(),
         substitutions=context.substitutions,
     )
+
+
+def _add_advice(
+    judgement: FaultJudgement, recording: FaultRecording, context: DrillContext, disaster: str
+) -> FaultJudgement:
+    drill, runs = context.request.drill, context.step_runner.runs
+    stacks = [each.file.data for each in context.request.stacks.values()]
+    backups = [each for each in runs if each.phase == "backup"]
+    judgement = add_fault_advice(judgement, read_commands(drill, backups, stacks))
+    return add_faultless_advice(judgement, recording, runs, read_commands(drill, runs, stacks), disaster)
 
 
 def _are_chosen_by_name(faults: Sequence[Fault]) -> bool:

@@ -33,6 +33,11 @@ _SCHEDULE_SECONDS = 60
 _NOBODY_ID = "65534"
 # Keys that Compose format 3.9, the newest that every supported client reads, does not have.
 _NEWER_KEYS = ('"start_interval":', '"oom_score_adj":')
+_HOST_IMAGE = message("the image comes from this host's Docker, not from a registry")
+_LOCAL_TAG = message("the pinned image runs under a local tag")
+_NO_VIRTUAL_IP = message("DNS round robin replaces the virtual IP, because the kernel has no IPVS")
+# A summary leaves these to the certificate: the same image runs, and virtual IPs are listed as not checked.
+ROUTINE_CHANGES = (_HOST_IMAGE, _LOCAL_TAG, _NO_VIRTUAL_IP)
 
 
 @dataclass(frozen=True)
@@ -152,10 +157,10 @@ def is_batch_job(service: Model) -> bool:
 
 def _use_host_image(service: Model, source: Source) -> Iterator[Message]:
     if source is Source.HOST:
-        yield message("the image comes from this host's Docker, not from a registry")
+        yield _HOST_IMAGE
     if "@" in service.get("image", ""):
         service["image"] = pinned_tag(service["image"])
-        yield message("the pinned image runs under a local tag")
+        yield _LOCAL_TAG
 
 
 def _use_local_logging(service: Model) -> Iterator[Message]:
@@ -212,7 +217,7 @@ def _publish_in_host_mode(service: Model, lab: LabTraits) -> Iterator[Message]:
             yield message("updates are stop-first, because two tasks cannot share a host port")
     if not lab.has_vips and deploy.get("endpoint_mode") != "dnsrr":
         service["deploy"] = {**deploy, "endpoint_mode": "dnsrr"}
-        yield message("DNS round robin replaces the virtual IP, because the kernel has no IPVS")
+        yield _NO_VIRTUAL_IP
 
 
 def _rewrite_constraints(service: Model, nodes: placement.Nodes) -> Iterator[Message]:

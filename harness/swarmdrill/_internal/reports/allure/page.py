@@ -27,6 +27,17 @@ _REPEATED_LABELS = ("epic", "feature", "parentSuite")  # Allure needs "suite" an
 _ANALYTICS = re.compile(
     r"<script async src=\"https://www\.googletagmanager\.com/[^>]*></script>\s*<script>.*?</script>", re.DOTALL
 )
+# Allure has no setting for the order of a result's sections. This puts the description, which has the recovery chart,
+# beneath the title, and the parameters and labels (the sections that begin with a button) beneath the steps.
+_SECTION_ORDER = """<style>
+div:has(> [data-testid="test-result-description"]) {
+  display: flex;
+  flex-direction: column;
+  & > * { flex-shrink: 0; }
+  & > :first-child, & > [data-testid="test-result-description"] { order: -1; }
+  & > :has(> button:first-child) { order: 1; }
+}
+</style>"""
 
 
 class ReportError(SwarmdrillError):
@@ -78,7 +89,8 @@ def generate(
         # Run outside any repository: the generator would write the URL of a git remote into the report.
         page = _generate_html(generator, results.resolve(), Path(work_dir), history, timeout_seconds, preloaded)
         target = out / "index.html"
-        target.write_text(conclusions.add_to_page(_ANALYTICS.sub("", page), results.iterdir()), encoding="utf-8")
+        page = _ANALYTICS.sub("", page).replace("</head>", f"{_SECTION_ORDER}</head>", 1)
+        target.write_text(conclusions.add_to_page(page, results.iterdir()), encoding="utf-8")
     return target
 
 

@@ -82,6 +82,16 @@ def choose_advice(cause: Cause, evidence: Evidence) -> Message | None:
         advice = [text for lead in LEADS if (text := lead.advise(evidence))][:_MAX_LEADS] or [_WITHOUT_LEAD[cause]]
     if recipes:
         advice = [*(advice or [cause.advice]), message("Recipe: {pages:,}", pages=recipes)]
+    return join_sentences(advice)
+
+
+def advise_on_errors(run: StepRun) -> Message | None:
+    """Return the advice that a failed step's errors give by themselves. It quotes nothing."""
+    evidence = Evidence(frozenset(), Cause.STEP_FAILED.value, "\n".join(_list_errors([run])))
+    return choose_advice(Cause.STEP_FAILED, evidence)
+
+
+def join_sentences(advice: Sequence[Message]) -> Message | None:
     if not advice:
         return None
     return reduce(lambda first, second: message("{first} {second}", first=first, second=second), advice)

@@ -4,6 +4,7 @@ import re
 from dataclasses import dataclass
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.judge.reasons import Cause
 
 RECIPES = {
     "postgresql": "docs/recipes.md#postgresql",
@@ -761,6 +762,12 @@ _ANY_ENGINE = (
         ),
         "data-.*wrong owner or mode",
         uses=r"(?P<option>docker cp(?! -a)|\bcp -[rR]f?(?= [^-])|rsync -[rvzlt]+(?= )|\bunzip|--no-same-\w+)",
+    ),
+    Mistake(
+        "container-started-by-hand",
+        Cause.UNMANAGED_CONTAINER.advice,
+        "procedure-changed-the-swarm.*no longer manages",
+        uses=r"docker (container )?(re)?start",
     ),
 )
 MISTAKES = (*_ANY_ENGINE, *_POSTGRESQL, *_MYSQL, *_REDIS, *_MONGODB, *_SQLITE)

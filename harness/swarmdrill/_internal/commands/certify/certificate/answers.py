@@ -8,6 +8,7 @@ from swarmdrill._internal.commands.certify.certificate.document import Certifica
 from swarmdrill._internal.commands.certify.step_errors import without_harmless_errors
 from swarmdrill._internal.judge.causes import Finding
 from swarmdrill._internal.judge.data import DATA_CAUSES
+from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import describe_consequence
@@ -75,7 +76,7 @@ def failure_rows(failures: Iterable[Finding[StoredReason]]) -> Iterator[Row]:
 
 def describe_restored_data(results: Sequence[DisasterResult]) -> Iterator[Message]:
     """Yield each database at its oldest recovery point, and then the stores that came back whole."""
-    databases = (each for result in results for each in result.databases)
+    databases = (each for result in results for each in result.databases if _has_data_back(each))
     newest_first = sorted(databases, key=lambda each: each.recovery_point or 0)
     oldest = {(each.name, each.machine): each for each in newest_first}
     yield from (oldest[key].describe() for key in sorted(oldest))
@@ -84,6 +85,13 @@ def describe_restored_data(results: Sequence[DisasterResult]) -> Iterator[Messag
     doubtful = {f"{row.kind} {row.name}" for row in rows if row.status in (Coverage.LOST, Coverage.NOT_CHECKED)}
     if names := sorted(restored - doubtful):
         yield message("{each:,}", each=names)
+
+
+def _has_data_back(database: DatabaseResult) -> bool:
+    """Whether it was read and has not lost all the user's rows. The drill's own writes do not make up for those."""
+    if database.rows_lost:
+        return bool(database.rows_matched or database.rows_changed_later)
+    return database.rows is not None or bool(database.writes_restored)
 
 
 def _describe_step_errors(result: DisasterResult, failures: Sequence[Finding[StoredReason]]) -> Iterator[Message]:

@@ -59,6 +59,7 @@ def render(certificate: Certificate, language: str = "en", *, has_report: bool =
         with_blame=sentences.append_blame,
         with_machine=sentences.prefix_with_machine,
         headline=_headline(certificate),
+        outcome_of=partial(_label_outcome, certificate),
         drill_timeline=partial(render_timeline, certificate.reasons, language=language),
         report=ALLURE_REPORT if has_report else "",
         notable=without_harmless_errors,
@@ -103,10 +104,14 @@ def render_badge(certificate: Certificate) -> str:
 def _headline(certificate: Certificate) -> str:
     """Return the verdict in the terminal's words, if the disasters that decided it all have the same outcome."""
     deciding = (each for each in certificate.disasters if each.verdict is certificate.verdict)
-    outcomes = {answers.describe_outcome(certificate, each) for each in deciding}
-    if certificate.verdict in (DrillVerdict.RESTORES, DrillVerdict.UNKNOWN) or len(outcomes) != 1:
-        return sentences.VERDICT_LABELS[certificate.verdict]
-    return message("{first} {second}", first="✗", second=outcomes.pop())
+    outcomes = {_label_outcome(certificate, each) for each in deciding}
+    return outcomes.pop() if len(outcomes) == 1 else sentences.VERDICT_LABELS[certificate.verdict]
+
+
+def _label_outcome(certificate: Certificate, result: DisasterResult) -> str:
+    if result.verdict in (DrillVerdict.RESTORES, DrillVerdict.UNKNOWN):
+        return sentences.VERDICT_LABELS[result.verdict]
+    return message("{first} {second}", first="✗", second=answers.describe_outcome(certificate, result))
 
 
 def _is_state_at_stake(result: DisasterResult) -> bool:

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.commands.certify.advice.diagnosis import advise_on_errors, join_sentences
 from swarmdrill._internal.commands.verify.drill.privacy import (
     DAMAGED_BACKUP,
     NO_SNAPSHOT,
@@ -54,7 +55,11 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
         text = message("{text}: {words}", text=text, words=known_error) if known_error else text
         evidence = (known_error,) if known_error else ()
         cause = Cause.STEP_TIMED_OUT if status is None else Cause.STEP_FAILED
-        yield Reason(cause, text, run.machine, allowed=run.step.allow_failure, evidence=evidence)
+        known_fix = advise_on_errors(run)
+        advice = join_sentences([known_fix, advice_for(cause)]) if known_fix else None
+        yield Reason(
+            cause, text, run.machine, allowed=run.step.allow_failure, evidence=evidence, specific_advice=advice
+        )
 
 
 @dataclass(frozen=True)
