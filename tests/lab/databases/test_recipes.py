@@ -162,3 +162,30 @@ def test_advice_repairs_a_load_that_stops_at_its_own_role(start):
     command, options = re.findall("`(.*?)`", advice)
     restored.shell(f"{command} | {load}", original.shell(f"pg_dumpall {options}"))
     assert differences(original.read_healthy(), restored.read_healthy()) == set()
+
+
+def advised_command(engine, symptom, commands):
+    evidence = Evidence(frozenset({engine}), symptom, commands=commands)
+    (advice,) = filter(None, (each.advise(evidence) for each in MISTAKES))
+    return max(re.findall("`(.*?)`", advice), key=len)
+
+
+def test_advice_repairs_a_dump_whose_account_cannot_see_triggers(start):
+    server = start("mysql", MYSQL_DATABASE="shop")
+    server.run("""create table orders (n int); create trigger audit before insert on orders for each row set new.n = 1;
+        create user saver@localhost; grant select, lock tables on shop.* to saver@localhost""")
+    dump = "mariadb-dump -usaver shop"
+    assert "audit" not in server.shell(dump)
+    grant = advised_command("mysql", "missing trigger shop.orders.audit", dump)
+    server.run(grant.replace("db.", "shop.").replace("account", "saver@localhost"))
+    assert "audit" in server.shell(dump)
+
+
+def test_advice_restores_the_settings_of_a_database(start):
+    server = start("postgresql")
+    server.run("create database crm; alter database crm set work_mem = '9MB'")
+    flawed = "pg_dump -Fc crm > /tmp/dump; dropdb crm; createdb crm; pg_restore -d crm /tmp/dump"
+    show = "psql -Atc 'show work_mem' crm"
+    assert server.shell(f"{flawed}; {show}").strip() == "4MB"
+    restore = advised_command("postgresql", "missing settings of database crm", flawed)
+    assert server.shell(f"{restore} /tmp/dump; {show}").strip() == "9MB"
