@@ -54,7 +54,7 @@ def install_recording_stubs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     def cluster() -> FakeCluster:
         return FakeCluster(log, f"cluster{next(counter)}")
 
-    def boot(lab: Lab, settings: Settings, clock: object) -> FakeCluster:
+    def boot(lab: Lab, settings: Settings, clock: object, during_boot: object) -> FakeCluster:
         assert lab.in_use(), "a lab that boots must be locked, or it is reaped by others"
         log.labs.append(lab)
         lab.directory.mkdir()

@@ -20,6 +20,7 @@ from swarmdrill._internal.lab.workload.objects import create_network
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import logins, network, prerequisites, provisioning, servers
+from swarmdrill._internal.pipeline.execution.images.sharing import share_images
 from swarmdrill._internal.pipeline.execution.resource_limits import describe_unenforced_limits
 from swarmdrill._internal.pipeline.execution.steps import require_steps_succeeded
 from swarmdrill._internal.pipeline.execution.supplied_images import (
@@ -79,6 +80,8 @@ def deploy_workload(
 
 def _prepare_lab(context: DrillContext, loaded_images: Collection[str], on_lab_ready: Callable[[], None]) -> None:
     roles, drill, request = context.roles, context.drill, context.request
+    # This may form the swarm anew, so it precedes every change to the swarm.
+    loaded_images = loaded_images or share_images(request.drill, request.stacks, roles.cluster)
     if drill.lab.swarm_init_options:
         recreate_swarm(roles.cluster, drill.lab.swarm_init_options)
     if drill.lab.autolock:

@@ -1,6 +1,7 @@
 """Manage the lab of one test process: boot it on first use, hand out a clean cluster, and replace a broken lab."""
 
 import os
+from collections.abc import Callable
 from secrets import token_hex
 
 from swarmdrill._internal.base import trace
@@ -27,6 +28,7 @@ class LabManager:
         # Lab names need more than the process id, which two containers that share a checkout can have in common.
         self._random_suffix = token_hex(3)
         self._lab_count = 0
+        self.during_boot: Callable[[Lab], None] = lambda _: None  # runs while a new lab's machines boot
         self._lease: Lease | None = None  # the current lab, which this process has booted or borrowed (`--reuse`)
 
     @property
@@ -46,7 +48,7 @@ class LabManager:
             if self._settings.reuse:
                 self._lease = lease.borrow(default_lab(), lab_settings, self._clock)
             else:
-                self._lease = lease.boot(self._next_lab(), lab_settings, self._clock)
+                self._lease = lease.boot(self._next_lab(), lab_settings, self._clock, self.during_boot)
         return self._lease.cluster
 
     def _next_lab(self) -> Lab:

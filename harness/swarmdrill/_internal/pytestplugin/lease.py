@@ -1,5 +1,6 @@
 """Lease a lab to this process: hold the lab's lock and cluster from boot until removal."""
 
+from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass
 
@@ -49,12 +50,12 @@ class Lease:
             self.cluster.close()
 
 
-def boot(lab: Lab, settings: Settings, clock: Clock) -> Lease:
+def boot(lab: Lab, settings: Settings, clock: Clock, during_boot: Callable[[Lab], None] = lambda _: None) -> Lease:
     """Boot a lab, and remove it again if the boot fails. Raises UsageProblem or LabBroken."""
     lock = ExitStack()
     lock.enter_context(lab.lock())
     try:
-        cluster = swarm_boot.boot(lab, settings, clock)
+        cluster = swarm_boot.boot(lab, settings, clock, during_boot)
     except BaseException as problem:
         with lock:
             if isinstance(problem, LabBroken):

@@ -1,5 +1,6 @@
 """Boot a lab's machines and form its swarm."""
 
+from collections.abc import Callable
 from importlib import import_module
 
 from swarmdrill._internal.base import trace
@@ -33,8 +34,11 @@ _MANAGER_COUNTS = {
 }
 
 
-def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
-    """Boot the lab and form its swarm. Raises UsageProblem if this host cannot run it, and LabBroken on failure."""
+def boot(lab: Lab, settings: Settings, clock: Clock, during_boot: Callable[[Lab], None] = lambda _: None) -> Cluster:
+    """Boot the lab and form its swarm. Raises UsageProblem if this host cannot run it, and LabBroken on failure.
+
+    `during_boot` runs in a thread while the machines boot. The lab has its plan and its network by then.
+    """
     make_plan(lab, settings)
     lab_size = _MANAGER_COUNTS.get(settings.managers) or message("{number} managers", number=settings.managers)
     if settings.workers == 1:
@@ -47,8 +51,12 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
         engine=settings.engine,
         provider=settings.provider,
     ):
-        with in_background(lambda: [import_module(name) for name in _SLOW_IMPORTS]):
+        with (
+            in_background(lambda: [import_module(name) for name in _SLOW_IMPORTS]),
+            in_background(lambda: during_boot(lab)) as preparation,
+        ):
             vagrant.up(lab, clock)
+        preparation.result()
         cluster = Cluster.of(lab, clock)
         if client := cluster.client_machine:
             # Check the client's address here: unlike a node, it never joins the swarm, which would reveal a wrong one.

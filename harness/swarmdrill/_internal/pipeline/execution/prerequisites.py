@@ -1,6 +1,5 @@
 """Give a lab what the stacks and the procedure expect to find: packages, images, bind paths and external objects."""
 
-import hashlib
 import io
 import shlex
 import tarfile
@@ -10,21 +9,16 @@ from dataclasses import replace
 from pathlib import Path
 
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.errors import LabBroken, UsageProblem
+from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.base.programs import ClientFailed
-from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.build import packages, releases
-from swarmdrill._internal.lab.machines.lab import Lab
-from swarmdrill._internal.lab.machines.node_disks import image_load_error
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.pipeline.execution.images.loading import LOAD_PURPOSE, collect_archives, load_archive
 from swarmdrill._internal.pipeline.execution.supplied_images import tag_aliases
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
-from swarmdrill._internal.pipeline.request.image_archives import find_missing_layers
 from swarmdrill._internal.pipeline.stacks.binds import Bind, read_bind
-from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS, name_on_host, pinned_tag
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals, interpolated_nodes
 from swarmdrill._internal.pipeline.stacks.placement import EMULATED_LABEL_PREFIX
 from swarmdrill._internal.pipeline.stacks.resolved import section
@@ -146,74 +140,24 @@ def load_images_and_volumes(
     Images that nodes pull from the lab's registry are loaded only on `publisher`, from which the caller then pushes
     them. Without a `publisher`, they are skipped: an earlier call has supplied them.
     """
-    images_on_host = {image for stack in stacks.values() for image in stack.adaptation.host_images}
-    images_on_host -= set(loaded_images)
-    archive_by_image = {image: _export_image(image, cluster.lab, drill.drill) for image in sorted(images_on_host)}
-    # The archive is None if the host could not export the image. Skip it: the nodes pull that image themselves.
-    image_by_archive = {file: image for image, file in archive_by_image.items() if file}
-    # Add the user's own archives. Their image names are unknown (""), so `load` simply loads them on every node.
-    image_by_archive |= {each: "" for each in drill.image_archives if str(each) not in loaded_images}
-    why = message("load the stack's images")
+    archives = collect_archives(drill, stacks, cluster.lab, loaded_images)
     # A stand-in is a service that runs the lab's built-in image in place of its own.
     has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())
 
     def load(node: Machine) -> None:
         # With --registry, a node boots without the built-in image. Stand-ins need it, and an isolated lab cannot pull.
         if (drill.drill.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
-            node.run("load-workload", why=why, timeout=LOAD_SECONDS)  # loads the built-in image, WORKLOAD_IMAGE
+            node.run("load-workload", why=LOAD_PURPOSE, timeout=LOAD_SECONDS)  # loads WORKLOAD_IMAGE
         if has_stand_ins:
-            node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=why).or_raise()
-        for file, image in image_by_archive.items():
-            is_pinned_by_digest = "@" in image  # such an image is loaded on every node
-            is_pulled_from_lab_registry = drill.drill.servers.hosts_image(image) and not is_pinned_by_digest
-            if is_pulled_from_lab_registry and node != publisher:
-                continue
-            reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
-            if not reply.succeeded:
-                raise image_load_error(image or file, node.name, reply.text)
-            if is_pinned_by_digest:  # `docker load` drops digests, so a tag has to stand for the digest
-                loaded_image_id = reply.stdout.split()[-1]
-                node.engine.docker("tag", loaded_image_id, pinned_tag(image), why=why).or_raise()
+            node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=LOAD_PURPOSE).or_raise()
+        for archive in archives:
+            if node == publisher or not archive.is_for_lab_registry:
+                load_archive(archive, node, cluster.lab)
         tag_aliases(stacks, node)
         for name in interpolated_externals(drill.drill, stacks).volumes:
             _run_docker(node, "volume", "create", "--", name)
 
     cluster.on_each(load, nodes)
-
-
-def _export_image(image: str, lab: Lab, drill: Drill) -> Path | None:
-    """Export an image from the host, once per lab. Return None if the nodes have to pull it themselves."""
-    file = lab.directory / f"image-{hashlib.sha256(image.encode()).hexdigest()[:16]}.tar"
-    try:
-        if not file.exists():
-            host = registry.provider_of_lab(lab).host
-            host.docker("save", f"--output={file}", "--", name_on_host(image, host), timeout=TRANSFER_TIMEOUT_SECONDS)
-            _require_all_layers(image, file)
-    except ClientFailed:
-        if drill.lab.is_isolated or not lab.plan().registry:  # the nodes cannot pull it either
-            raise
-        return None
-    return file
-
-
-def discard_exported_images(lab: Lab) -> None:
-    """Make the next load export the images again, because the user may have rebuilt them."""
-    for file in lab.directory.glob("image-*.tar"):
-        file.unlink()
-
-
-def _require_all_layers(image: str, file: Path) -> None:
-    """Raise LabBroken, and remove the file, if the host's engine left layers out of it."""
-    if missing := find_missing_layers(file):
-        file.unlink()
-        problem = message(
-            "`docker save {image}` on this host left out {count} of its layers. Docker's containerd image store does "
-            "that to layers that another image shares (moby#49473). Remove both images and pull this one again, or "
-            "list a complete archive under `images`.",
-            image=image,
-            count=len(missing),
-        )
-        raise LabBroken(problem)
 
 
 def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], manager: Machine) -> None:

@@ -22,6 +22,7 @@ from swarmdrill._internal.judge.reasons import DrillVerdict, Severity, causal_ra
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.execution import network
+from swarmdrill._internal.pipeline.execution.early_preparation import prepare_during_boot
 from swarmdrill._internal.pipeline.execution.provisioning import StackRefused
 from swarmdrill._internal.pipeline.job import Job
 from swarmdrill._internal.pipeline.monitoring import probes
@@ -39,6 +40,7 @@ from swarmdrill._internal.pipeline.request.python_procedure import load_python_p
 from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.pytestplugin.jobs.channel import job_of
+from swarmdrill._internal.pytestplugin.lab_manager import LabManager
 from swarmdrill._internal.pytestplugin.markers import scenario
 from swarmdrill._internal.pytestplugin.options import AS_HOST_INI_KEY, DRILL_FILE_INI_KEY
 from swarmdrill._internal.pytestplugin.record.timeline_sampler import SAMPLER, TimelineSampler
@@ -62,6 +64,11 @@ def _load_request(config: pytest.Config) -> DrillRequest:
     preflight = check_drill(drill, settings_of(config), process_environment(), host_mode_ports=as_host)
     preflight.raise_if_problems()
     return DrillRequest(drill, preflight.stacks, as_host, disasters=drill.drill.disaster_names)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _prepare_labs_during_boot(pytestconfig: pytest.Config, _swarmdrill_keeper: LabManager) -> None:
+    _swarmdrill_keeper.during_boot = partial(prepare_during_boot, _load_request(pytestconfig))
 
 
 def _timeline(sampler: TimelineSampler) -> StoredTimeline:

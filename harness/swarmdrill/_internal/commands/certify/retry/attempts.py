@@ -19,6 +19,7 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.lab.swarm.reset import reset
 from swarmdrill._internal.pipeline.context import DrillContext, DrillRequest
 from swarmdrill._internal.pipeline.execution import prerequisites
+from swarmdrill._internal.pipeline.execution.images.exports import discard_exported_images, list_host_images
 from swarmdrill._internal.pipeline.execution.steps import PROCEDURE_DIRECTORY
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
@@ -101,7 +102,7 @@ class Attempts:
         except _LAB_ERRORS as problem:
             self._lab = self._after_disaster = _describe_failed_undo(problem)
             raise UsageProblem(self._lab) from None
-        prerequisites.discard_exported_images(self.cluster.lab)
+        discard_exported_images(self.cluster.lab)
         unchanged = [name for name, version in inputs.images.items() if self._saved_images.get(name) == version]
         return self.run(request, unchanged if has_images else ())
 
@@ -152,7 +153,7 @@ class Attempts:
     def _read_inputs(self, request: DrillRequest) -> Inputs:
         host = registry.provider_of_lab(self.cluster.lab).host
         image_ids = {}
-        for image in {image for stack in request.stacks.values() for image in stack.adaptation.host_images}:
+        for image in list_host_images(request.stacks):
             with suppress(ClientFailed):  # the nodes pull it
                 image_ids[image] = host.docker("image", "inspect", "--format={{.Id}}", "--", name_on_host(image, host))
         return Inputs(request, image_ids)

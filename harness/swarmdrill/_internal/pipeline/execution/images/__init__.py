@@ -1,0 +1,1 @@
+"""Bring the images of a drill from this host to the nodes."""

@@ -1,0 +1,76 @@
+"""Export images from this host's Docker into a lab's directory, once per lab."""
+
+import hashlib
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from threading import Lock, Semaphore, Thread
+
+from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.programs import ClientFailed
+from swarmdrill._internal.lab.machines import registry
+from swarmdrill._internal.lab.machines.lab import Lab
+from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
+from swarmdrill._internal.pipeline.request.drill_file import Drill
+from swarmdrill._internal.pipeline.request.image_archives import find_missing_layers
+from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS, name_on_host
+
+_export_slots = Semaphore(3)  # more would starve the booting nodes
+_locks_by_archive: dict[Path, Lock] = {}
+
+
+def list_host_images(stacks: Mapping[str, ComposeFile]) -> list[str]:
+    """Return the images that the nodes get from this host's Docker."""
+    return sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})
+
+
+def start_exports(images: Iterable[str], lab: Lab) -> None:
+    """Export images in the background."""
+
+    def export(image: str) -> None:
+        with suppress(LabBroken, OSError):  # `export_image` finds no archive, and reports its own attempt
+            _ensure_exported(image, lab)
+
+    for image in images:
+        Thread(target=export, args=(image,), daemon=True).start()
+
+
+def export_image(image: str, lab: Lab, drill: Drill) -> Path | None:
+    """Return an image's archive once it is complete, or None if the nodes have to pull the image themselves."""
+    try:
+        return _ensure_exported(image, lab)
+    except ClientFailed:
+        if drill.lab.is_isolated or not lab.plan().registry:  # the nodes cannot pull it either
+            raise
+        return None
+
+
+def _ensure_exported(image: str, lab: Lab) -> Path:
+    file = lab.directory / f"image-{hashlib.sha256(image.encode()).hexdigest()[:16]}.tar"
+    with _locks_by_archive.setdefault(file, Lock()), _export_slots:
+        if not file.exists():
+            host = registry.provider_of_lab(lab).host
+            host.docker("save", f"--output={file}", "--", name_on_host(image, host), timeout=TRANSFER_TIMEOUT_SECONDS)
+            _require_all_layers(image, file)
+    return file
+
+
+def discard_exported_images(lab: Lab) -> None:
+    """Make the next load export the images again, because the user may have rebuilt them."""
+    for file in lab.directory.glob("image-*.tar"):
+        file.unlink()
+
+
+def _require_all_layers(image: str, file: Path) -> None:
+    """Raise LabBroken, and remove the file, if the host's engine left layers out of it."""
+    if missing := find_missing_layers(file):
+        file.unlink()
+        problem = message(
+            "`docker save {image}` on this host left out {count} of its layers. Docker's containerd image store does "
+            "that to layers that another image shares (moby#49473). Remove both images and pull this one again, or "
+            "list a complete archive under `images`.",
+            image=image,
+            count=len(missing),
+        )
+        raise LabBroken(problem)

@@ -1,0 +1,64 @@
+"""Send bulk data to a node by plain TCP on the lab's own network, which takes far less processor time than SSH."""
+
+import shlex
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from importlib.resources import files
+from pathlib import Path
+from secrets import token_hex
+
+from swarmdrill._internal.base.background import in_background
+from swarmdrill._internal.lab.swarm.machine import Machine
+
+_RECEIVER = files("swarmdrill._internal.pipeline") / "on_machines" / "receive-stream"
+_LISTEN_SECONDS = 60
+_CONNECT_SECONDS = 2
+
+
+@dataclass(frozen=True)
+class Receiver:
+    """A port on a node that accepts one stream. The bytes after the `token` can be read from the named `pipe`."""
+
+    port: int
+    token: str
+    pipe: str
+
+
+def start_receiver(node: Machine) -> Receiver:
+    """Start a receiver, which ends with its stream, or after a minute without one. Raises LabBroken."""
+    token = token_hex(16)
+    pipe = f"/run/swarmdrill-stream-{token_hex(4)}"
+    program = shlex.quote(_RECEIVER.read_text(encoding="utf-8"))
+    port = node.shell.quietly(f"python3 -ISc {program} {node.address} {pipe} {_LISTEN_SECONDS}", token)
+    return Receiver(int(port), token, pipe)
+
+
+@contextmanager
+def sending_file(file: Path, node: Machine, host_address: str) -> Iterator[str]:
+    """Send a file during the block, and yield the pipe to read on the node. The reader must detect a truncated file.
+
+    `host_address` is this host's address on the lab's network. Raises OSError if there is no direct connection.
+    """
+    with socket.socket() as connection, file.open("rb") as content:
+        # This fails if the lab's network is on another host. The node's address could then be a stranger's here.
+        connection.bind((host_address, 0))
+        receiver = start_receiver(node)
+        connection.settimeout(_CONNECT_SECONDS)
+        connection.connect((node.address, receiver.port))
+        connection.settimeout(None)
+
+        def send() -> None:
+            try:
+                connection.sendall(receiver.token.encode())
+                connection.sendfile(content)
+            finally:
+                connection.shutdown(socket.SHUT_WR)
+
+        with in_background(send):
+            try:
+                yield receiver.pipe
+            finally:
+                with suppress(OSError):  # it is closed already
+                    connection.shutdown(socket.SHUT_RDWR)  # ends `send` if the reader has given up
