@@ -5,8 +5,10 @@ equally. Exit status: 1 a median exceeds its limit, 2 bad request, 3 a lab broke
 """
 
 import argparse
+import shutil
 import subprocess
 import sys
+import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -56,10 +58,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     if options.rounds < 1:
         parser.error("--rounds: at least 1")
+    if options.part == page.TURNAROUND and not options.base:
+        parser.error("--turnaround needs --base")
     try:
         if options.parallel:
             measure_parallel_speedup()
             return ExitStatus.GOOD
+        if options.part == page.TURNAROUND:
+            return run_turnaround(check_out_base(options.base), options.rounds, docs=options.docs)
         if options.part:
             return run_standalone(options.part, options.rounds, docs=options.docs)
         return compare(options.base, options.rounds, docs=options.docs)
@@ -85,6 +91,42 @@ def run_standalone(table: page.Table, rounds: int, *, docs: bool) -> int:
     """Run one standalone benchmark on HEAD. Its module is imported only now, because it loads the product."""
     head, module = current_checkout(), import_module(f"bench.parts.{table.name}")
     return _report([head], rounds, {head.name: module.measure(rounds)}, table if docs else None)
+
+
+def run_turnaround(base: Checkout, rounds: int, *, docs: bool) -> int:
+    """Run `--turnaround`. It is long, so each value is stored at once, and a broken drill does not end it."""
+    from bench.parts import turnaround  # noqa: PLC0415  (it loads the product)
+
+    head = current_checkout()
+    if docs:
+        page.require_committed([head.commit])
+    turnaround.prepare(base, head)
+    values: dict[str, list[float]] = {}
+    has_broken = False
+    for measurement in turnaround.list_measurements(base, head, rounds):
+        directory = Path(tempfile.mkdtemp(prefix="bench-"))
+        try:
+            measured = measurement(directory)
+        except LabBroken as problem:
+            print(f"make bench: {problem}\nIts files are in {directory}.", file=sys.stderr)
+            has_broken = True
+            continue
+        shutil.rmtree(directory)
+        for name, seconds in measured.items():
+            print(f"{name}: {seconds:.1f} s", flush=True)
+            values.setdefault(name, []).append(seconds)
+        if docs:
+            _store_turnaround(base, head, rounds, values)
+    status = _report([head], rounds, {head.name: values}, None)
+    return ExitStatus.LAB_BROKE if has_broken else status
+
+
+def _store_turnaround(base: Checkout, head: Checkout, rounds: int, values: Mapping[str, Sequence[float]]) -> None:
+    """Store the values so far. The base's are figures of their own, because several of HEAD's refer to one of them."""
+    page.write(page.BenchRun.of([base, head], rounds, {base.name: {}, head.name: values}), page.TURNAROUND)
+    if {"cold backup", "cold backup, script"} <= values.keys():
+        overhead = {name: each for name, each in values.items() if name.startswith("cold backup")}
+        page.write(page.BenchRun.of([head], rounds, {head.name: overhead}), page.OVERHEAD)
 
 
 def _report(checkouts: Sequence[Checkout], rounds: int, measured: figures.Measured, table: page.Table | None) -> int:

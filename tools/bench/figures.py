@@ -68,6 +68,13 @@ FIGURES = (
         "cold backup, cpu", "the host's processor time for `certify`", against="cold backup, script, cpu", times=1.5
     ),
     Figure("cold backup, script, cpu", "the host's processor time for the script"),
+    Figure("tutorial", "the tutorial's passing drill", against="tutorial, base", times=0.7),
+    Figure("tutorial, base", "the passing drill at the base commit"),
+    Figure("tutorial, failing", "the tutorial's failing drill", against="tutorial", times=1.15),
+    Figure("restore again", "Restore again", against="tutorial, base", times=0.3),
+    Figure("start again", "Start again", against="tutorial, base", times=0.5),
+    Figure("large images", "deploying 1 GB of images on three nodes", against="large images, base", times=0.5),
+    Figure("large images, base", "that deployment at the base commit"),
     Figure("pass", "a passing `certify`", against="pass, released", times=1.15),
     Figure("pass, released", "a passing `certify` at 2686207a"),
     Figure("early failure", "a failing `certify`: service scaled to 0", against="pass", times=1.3),

@@ -42,12 +42,15 @@ class Table(NamedTuple):
 
 
 FLOW = Table("bench")
-# The standalone benchmarks, which measure only HEAD. Each has a module in `bench.parts` with `measure(rounds)`.
+OVERHEAD = Table("overhead", "--overhead")
+TURNAROUND = Table("turnaround", "--turnaround")
+# The standalone benchmarks. Each has a module in `bench.parts`; all but TURNAROUND measure HEAD with `measure(rounds)`.
 PARTS = {
     Table("quickstart", "--quickstart"): "only `drill --quick`, against its scenarios run alone",
     Table("container", "--container"): "only a second quick start in the container, against one on the host",
     Table("procedures", "--procedures"): "only `certify` and `verify`",
-    Table("overhead", "--overhead"): "only a passing `certify`, against its procedure as a script",
+    OVERHEAD: "only a passing `certify`, against its procedure as a script",
+    TURNAROUND: "only drills and retries, against a base commit",
     Table("faults", "--faults"): "only `certify --fault=all`, against one passing drill",
     Table("verdicts", "--verdicts"): "only the time to a verdict, against commit 2686207a",
     Table("failures", "--failures"): "only a failing `certify` or `upgrade`, against the same drill when it passes",
@@ -80,6 +83,12 @@ METHODS = {
     "`certify` also watches the tasks for 24 s in all, and after each restart starts two more containers per node, to "
     "test discovery and scheduling. The processor time is that of the whole host, which must be otherwise idle. "
     "Each side holds three elections of 10 to 20 s, so the wall time varies between rounds.",
+    "turnaround": "The same run measures the cold backup above. The failing drill runs with `--pause=failed`. Its time "
+    "excludes the pause, but includes saving the lab for the retries. Each retry passes, and counts from the choice to "
+    "the next prompt. The [stack with 1 GB of images](../../tools/bench/large_images/stack.yml) has six images from "
+    "Debian and conda-forge packages, of 14 to 557 MB. It runs on one manager and two workers, with one database "
+    "pinned to each worker. Its time counts from the start until `docker stack deploy` returns, when every node has "
+    "every image.",
     "faults": "One manager, one worker and a procedure that copies volumes without stopping Docker.",
     "verdicts": "Three managers. A passing drill watches tasks for 10 s after the deployment and after the restore, "
     "and for 2 s after each backup.",
@@ -137,11 +146,16 @@ STORED = TypeAdapter(BenchRun)
 
 def write(bench: BenchRun, table: Table = FLOW) -> None:
     """Store the run, and update its table on the page. Raises UsageProblem if a checkout had uncommitted changes."""
-    if any(side.endswith("-dirty") for side in bench.sides):
-        raise UsageProblem(message("what is measured for the documentation has to be committed first"))
+    require_committed(bench.sides)
     table.file.parent.mkdir(exist_ok=True)
     table.file.write_bytes(STORED.dump_json(bench, indent=2) + b"\n")
     PAGE.write_text(update_page(PAGE.read_text(encoding="utf-8")), encoding="utf-8")
+
+
+def require_committed(commits: Sequence[str]) -> None:
+    """Raise UsageProblem if a checkout has uncommitted changes."""
+    if any(each.endswith("-dirty") for each in commits):
+        raise UsageProblem(message("what is measured for the documentation has to be committed first"))
 
 
 def update_page(page: str) -> str:
@@ -194,7 +208,10 @@ def _describe_host(host: HostRecord) -> str:
 
 
 def _describe_method(table: Table, run: BenchRun, usual_host: str) -> str:
-    sentences = [f"`{table.command} N={run.rounds}` ([values at {run.sides[-1]}](../measured/{table.file.name}))."]
+    command = f"{table.command} BASE={run.sides[0]}" if table == TURNAROUND else table.command
+    sentences = [
+        f"`{command} N={run.rounds}` ([values at {run.sides[-1]}](../measured/{table.file.name}))."
+    ]
     if (host := _describe_host(run.host)) != usual_host:
         sentences.append(f"This benchmark ran on a host with {host}.")
     if requirement := PARTS.get(table, "").partition("; needs ")[2]:

@@ -27,6 +27,11 @@ class Checkout:
     commit: str
     layout: str
 
+    @property
+    def python(self) -> Path:
+        """The interpreter of the checkout's own environment."""
+        return self.root / ".venv" / "bin" / "python"
+
 
 class CheckoutRunner:
     """A client for the process that measures one checkout (`serve.py`)."""
@@ -79,7 +84,7 @@ def check_out_base(base: str) -> Checkout:
     print(f"setting up {commit} in {root}", flush=True)
     command = ["make", "setup"]
     done = subprocess.run(
-        command, cwd=root, env=_environment(root), capture_output=True, text=True, timeout=SETUP_SECONDS
+        command, cwd=root, env=checkout_environment(root), capture_output=True, text=True, timeout=SETUP_SECONDS
     )
     if done.returncode:
         raise LabBroken(message("the set-up of {commit} failed", commit=commit), done.stdout + done.stderr)
@@ -107,9 +112,9 @@ def _serve(checkout: Checkout, log: IO[str]) -> "subprocess.Popen[str]":
     folders = (checkout.root / "tools" / "bench", checkout.root / "bench", HERE)
     server = next(folder / "serve.py" for folder in folders if (folder / "serve.py").is_file())
     return subprocess.Popen(
-        [str(checkout.root / ".venv" / "bin" / "python"), str(server), checkout.layout],
+        [str(checkout.python), str(server), checkout.layout],
         cwd=checkout.root,
-        env=_environment(checkout.root),
+        env=checkout_environment(checkout.root),
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=log,
@@ -117,7 +122,7 @@ def _serve(checkout: Checkout, log: IO[str]) -> "subprocess.Popen[str]":
     )
 
 
-def _environment(root: Path) -> dict[str, str]:
+def checkout_environment(root: Path) -> dict[str, str]:
     """Return this process's environment, changed to use the checkout's programs, code and state directory."""
     left_out = ("VIRTUAL_ENV", "PYTHONPATH", locations.STATE_VARIABLE, "MAKEFLAGS", "MAKELEVEL", "MFLAGS")
     kept = {name: value for name, value in os.environ.items() if name not in left_out and not name.startswith("TOX_")}

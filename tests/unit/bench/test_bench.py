@@ -10,11 +10,13 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 import bench.__main__ as program
 from bench import page
+from bench.parts import turnaround
 from bench.sides import Checkout
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import quoted
@@ -111,6 +113,40 @@ def test_unknown_base_commit_is_a_bad_request(
     monkeypatch.setattr(program, "check_out_base", refuse)
     assert program.main(["--base=nonsense"]) == 2
     assert "'nonsense': there is no such commit" in capsys.readouterr().err
+
+
+class TestTurnaround:
+    """`--turnaround` keeps each value, whatever happens to the later measurements."""
+
+    ARGUMENTS = ("--turnaround", "--base=decbe5f", "--docs")
+
+    @pytest.fixture
+    def measure(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Mock:
+        """The mock behind the run's three measurements."""
+        measure = Mock()
+        (tmp_path / "docs").mkdir()
+        monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+        monkeypatch.setattr(page, "ROOT", tmp_path)
+        monkeypatch.setattr(page, "PAGE", tmp_path / "benchmarks.md")
+        page.PAGE.write_text(f"{page.BEGIN}\n{page.END}\n")
+        host = {"system": "Debian 12", "cores": 2, "memory_gib": 24.0, "kernel": "6.1", "engine": "20.10.24"}
+        monkeypatch.setattr(page.facts, "collect_host_facts", lambda _: host)
+        monkeypatch.setattr(turnaround, "prepare", lambda *_: None)
+        monkeypatch.setattr(turnaround, "list_measurements", lambda *_: [measure] * 3)
+        return measure
+
+    def test_interrupted_run_is_stored(self, run: Any, measure: Mock) -> None:
+        measure.side_effect = [{"tutorial, base": 80}, {"tutorial": 48}, KeyboardInterrupt]
+        with pytest.raises(KeyboardInterrupt):
+            run(*self.ARGUMENTS)
+        assert "BASE=decbe5f" in page.PAGE.read_text()
+        assert "(measured: 0.60)" in page.PAGE.read_text()
+
+    def test_broken_drill_sets_the_status_and_the_rest_is_measured(self, run: Any, measure: Mock) -> None:
+        measure.side_effect = [LabBroken(quoted("no boot")), {"cold backup": 110}, {"cold backup, script": 100}]
+        assert run(*self.ARGUMENTS) == 3
+        assert "cold backup, script" in page.OVERHEAD.file.read_text()
+        assert page.PAGE.read_text().count("110.0 s") == 1
 
 
 class TestPage:

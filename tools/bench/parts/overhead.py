@@ -13,7 +13,7 @@ from bench.sides import HERE, ROOT
 from bench.today import Seconds, Subject, timed
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import quoted
-from swarmdrill._internal.lab.machines.lab import DEFAULT_LAB_NAME, Lab, labs_dir
+from swarmdrill._internal.lab.machines.lab import Lab, default_lab
 
 PROCEDURE = HERE / "cold_backup"
 _STAT = Path("/proc/stat")
@@ -21,20 +21,29 @@ _STAT = Path("/proc/stat")
 
 def measure(rounds: int) -> Mapping[str, list[float]]:
     """Return the wall time and processor time of each round, by figure. Raises LabBroken unless every run passes."""
-    lab = Lab(labs_dir() / DEFAULT_LAB_NAME)
-    if lab.plan_file.exists():
+    prepare()
+    with TemporaryDirectory() as reports:
+        runs: list[Callable[[], Seconds]] = [partial(measure_certify, Path(reports)), measure_script]
+        return collect_values(run() for number in range(rounds) for run in runs[:: -1 if number % 2 else 1])
+
+
+def prepare() -> None:
+    """Build the node image. Raises UsageProblem if the default lab exists."""
+    if default_lab().plan_file.exists():
         raise UsageProblem(quoted("the script boots and removes the default lab: run `swarmdrill down` first"))
     Subject().prepare()
     # An installed package has its bytecode. Without it, both sides would compile their modules in every run.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
-    with TemporaryDirectory() as reports:
-        runs: list[tuple[str, Callable[[], object]]] = [
-            ("cold backup", partial(time_command, Path(reports), "certify", str(PROCEDURE / "drill.yaml"))),
-            ("cold backup, script", partial(_run_script, lab)),
-        ]
-        return collect_values(
-            _measure_run(name, run) for number in range(rounds) for name, run in runs[:: -1 if number % 2 else 1]
-        )
+
+
+def measure_certify(reports: Path) -> Seconds:
+    """Return the wall time and processor time of `certify`."""
+    return _measure_run("cold backup", partial(time_command, reports, "certify", str(PROCEDURE / "drill.yaml")))
+
+
+def measure_script() -> Seconds:
+    """Return the wall time and processor time of the bare script."""
+    return _measure_run("cold backup, script", partial(_run_script, default_lab()))
 
 
 def _measure_run(name: str, run: Callable[[], object]) -> Seconds:

@@ -47,7 +47,7 @@ def _certify(checkout: Checkout, name: str) -> float:
 
 
 def _swarmdrill(checkout: Checkout, expected: int, *words: str) -> None:
-    command = [str(checkout.root / ".venv" / "bin" / "python"), "-I", "-m", "swarmdrill", *words]
+    command = [str(checkout.python), "-I", "-m", "swarmdrill", *words]
     done = subprocess.run(command, cwd=checkout.root, capture_output=True, text=True, check=False)
     if done.returncode != expected:
         raise LabBroken(quoted(f"{checkout.name}: {words[0]} exited {done.returncode}\n{done.stdout}{done.stderr}"))
