@@ -77,9 +77,10 @@ def list_restored_parts(baseline: Baseline, now: Observation) -> list[RestoredPa
         is_back = not any(each.findings())
         mounting = (copy.services for copy in baseline.data.originals if copy.store in database.stores)
         services = frozenset[str]() if database.has_server else frozenset[str]().union(*mounting)
-        machine = each.state.machine
+        name, machine = str(database), each.state.machine
+        is_embedded = not database.has_server
         parts.append(
-            RestoredPart(str(database), machine, database.stores, database.is_listed, is_back, later, services)
+            RestoredPart(name, machine, database.stores, database.is_listed, is_back, later, services, is_embedded)
         )
     for store in (each for each in baseline.data.stores if each.policy != "excluded"):
         is_back = not any(isinstance(each, Reason) for each in compare_store(store, baseline, now))

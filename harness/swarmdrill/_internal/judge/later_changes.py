@@ -41,10 +41,12 @@ class RestoredPart:
     is_back: bool
     later: LaterChanges
     services: frozenset[str] = frozenset()  # those that mount it; empty for a server, which any may use
+    is_embedded: bool = False  # a database inside its application, which is not presumed to use a server too
 
     def may_have_misled(self, other: "RestoredPart") -> bool:
         """Return whether the application of `other` can have missed this part's data."""
-        are_apart = bool(self.services and other.services) and self.services.isdisjoint(other.services)
+        are_users_known = other.is_embedded or bool(self.services and other.services)
+        are_apart = are_users_known and self.services.isdisjoint(other.services)
         return not are_apart and not self.later.was_complete
 
 

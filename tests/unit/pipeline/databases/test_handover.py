@@ -172,6 +172,15 @@ def test_a_drained_queue_is_not_blamed_on_an_unrelated_loss(services, was_comple
     assert any(find_discarded_data(queue, [queue, lost])) is is_blamed
 
 
+@pytest.mark.parametrize(
+    ("is_embedded", "is_server_listed", "is_blamed"), [(True, True, False), (True, False, True), (False, True, True)]
+)
+def test_a_queue_in_sqlite_is_not_blamed_on_a_server_that_fails_the_drill(is_embedded, is_server_listed, is_blamed):
+    queue = RestoredPart("queue", "", (), True, True, LaterChanges(deleted=["jobs"]), WEB, is_embedded)
+    server = RestoredPart("server", "", (), is_server_listed, False, LaterChanges())
+    assert any(find_discarded_data(queue, [queue, server])) is is_blamed
+
+
 ROWS = st.lists(st.tuples(st.integers(0, 6), st.integers(0, 1), st.sampled_from([0, 0, 5, 5000])), max_size=10)
 
 
