@@ -103,6 +103,20 @@ def test_a_reading_that_delays_the_recovery_is_not_counted(lab, is_working, seco
     assert times.seconds_until(times.began + 10) == seconds
 
 
+def test_a_stop_during_a_reading_is_read_before_the_next_task_starts(lab, monkeypatch):
+    def read_files_and_stop():
+        manifests = {"running": lab.status.running}
+        lab.status = replace(lab.status, running=[])
+        return manifests
+
+    successor = replace(WEB, id="successor")
+    monkeypatch.setattr(lab, "read_files", read_files_and_stop)
+    lab.report(running=[WEB], held=[successor])
+    readings = [(each.manifests["running"], each.period.stopped_services) for each in lab.watch.record().readings[1:]]
+    assert readings == [([WEB], set()), ([], {"web"})]
+    assert lab.status.running == [successor]
+
+
 def test_without_a_gate_anyone_may_have_written(lab):
     lab.unwatched = [SimpleNamespace(name="node")]
     lab.watch.read_between_steps()

@@ -102,6 +102,14 @@ def test_a_task_that_started_without_the_files_must_not_overwrite_them_as_it_sto
     assert restore((arrival, UNPACK), (stop, "echo defaults > config"), (APPLICATION, ":")).reasons == reasons
 
 
+@pytest.mark.parametrize(
+    ("before", "after", "reasons"), [("echo defaults > config", ":", ["data-changed"]), (":", "echo new > config", [])]
+)
+def test_a_reading_between_the_last_write_and_the_stop_hides_nothing(restore, before, after, reasons):
+    stop = replace(APPLICATION, stopped_services=WEB)
+    assert restore((BOTH, UNPACK), (APPLICATION, before), (stop, ":"), (APPLICATION, after)).reasons == reasons
+
+
 def test_all_kinds_of_difference_are_named_by_directory(restore):
     result = restore((RESTORE, f"{UNPACK}; rm -r photos spool/* tmp; echo z > config"), seed=r"echo > photos/$'\e\xff'")
     assert sorted(result.names) == [

@@ -93,13 +93,13 @@ class Timeline:
         return replace(self, intervals=tuple(intervals))
 
     def find_outdated_stop(self, matching: Sequence[int]) -> list[int]:
-        """Return the interval, if any, in which a task stopped that had started without the data.
+        """Return the intervals from the data's arrival to the stop, if any, of a task that had started without it.
 
-        It may have saved its outdated state over the restored files.
+        It may have saved its outdated state over the restored files, and a reading may come between that and its exit.
         """
         arrival = _largest_gain(matching)
         stops = [index for index, each in enumerate(self.intervals) if index >= arrival and each.application_stopped]
-        return stops[:1] if self.intervals[arrival].application_ran else []
+        return [*range(arrival, stops[0] + 1)] if stops and self.intervals[arrival].application_ran else []
 
     def indexes_of(self, moment: Moment) -> list[int]:
         return [index for index, each in enumerate(self.intervals) if each.moment == moment]

@@ -75,9 +75,7 @@ class RestoreWatch:
         with self._lock:
             before = self._status
             status = self._ask(hold_programs=self._readings_around_work > 0 and not before.is_working)
-            stopped = {each.service for each in before.running if each not in status.running}
-            self._stops.update(stopped)
-            is_stop_due = any(self._stops[each] <= _READINGS_AFTER_STOPS for each in stopped)
+            is_stop_due = bool(self._count_stops(before, status))
             has_work_ended = self._period.restore_worked and not status.has_worked
             if self._has_nothing_left_to_read():
                 self._release()
@@ -88,6 +86,12 @@ class RestoreWatch:
                 self._read()
             else:
                 self._release()
+
+    def _count_stops(self, before: SwarmStatus, after: SwarmStatus) -> frozenset[str]:
+        """Count the stops between two answers, and return the services whose stop calls for a reading."""
+        stopped = {each.service for each in before.running if each not in after.running}
+        self._stops.update(stopped)
+        return frozenset(each for each in stopped if self._stops[each] <= _READINGS_AFTER_STOPS)
 
     @property
     def _is_blind(self) -> bool:
@@ -147,13 +151,21 @@ class RestoreWatch:
         is_delay = is_between_steps or (not first.is_working and (last.held or last.holds_program))
         if is_delay and self._readings:
             self.pauses.append((began, ended))
-        period = replace(self._period, seconds=time.time() - self._period_began)
+        # A task that stopped during the reading may have written after it. Read again before its successor starts.
+        unread_stops = self._count_stops(first, last)
+        read_stops = self._period.stopped_services - unread_stops
+        period = replace(self._period, seconds=time.time() - self._period_began, stopped_services=read_stops)
         self._readings.append(DataReading(period, manifests, snapshots))
         # What ran during the reading may have written before or after it, so it belongs to both periods.
         self._period = Period(
-            services=frozenset(each.service for each in first.running), restore_worked=first.is_working
+            services=frozenset(each.service for each in first.running),
+            restore_worked=first.is_working,
+            stopped_services=unread_stops,
         )
         self._period_began = began
+        if unread_stops:
+            self._read(unwatched_tasks, is_between_steps=is_between_steps)
+            return
         if any(each.service not in self._reader.servers for each in last.held):
             self._readings_around_work = _READINGS_AROUND_WORK
         # The next step needs no reading of its own, but a step's next command after a task's start does.
