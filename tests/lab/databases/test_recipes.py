@@ -184,7 +184,9 @@ def test_advice_repairs_a_dump_whose_account_cannot_see_triggers(start):
 def test_advice_restores_the_settings_of_a_database(start):
     server = start("postgresql")
     server.run("create database crm; alter database crm set work_mem = '9MB'")
-    flawed = "pg_dump -Fc crm > /tmp/dump; dropdb crm; createdb crm; pg_restore -d crm /tmp/dump"
+    flawed = """pg_dump -Fc crm > /tmp/dump
+        psql --quiet -c 'drop database crm' -c 'create database crm'
+        pg_restore -d crm /tmp/dump"""
     show = "psql -Atc 'show work_mem' crm"
     assert server.shell(f"{flawed}; {show}").strip() == "4MB"
     restore = advised_command("postgresql", "missing settings of database crm", flawed)

@@ -362,3 +362,11 @@ def test_routine_substitutions_are_only_on_the_page(make_certificate: MakeCertif
     assert "substituted" not in text
     assert "not checked: Service VIPs and ingress" in text
     assert "not from a registry" in page.render(certificate)
+
+
+@pytest.mark.parametrize(("names", "fixes"), [("a", ["fix a"]), ("ab", ["database a: fix a", "database b: fix b"])])
+def test_each_of_several_fixes_names_its_data(make_certificate: MakeCertificate, names: str, fixes: list[str]) -> None:
+    loss = finding(Cause.DATABASE_DIFFERS, "rows are missing")
+    reasons = [replace(loss, text=each, subject=f"database {each}", advice=f"fix {each}") for each in names]
+    text = format_certificate(make_certificate(replace(NEVER_ARCHIVED, reasons=reasons)), REPORTS)
+    assert re.findall("Fix +(.*)", text) == fixes

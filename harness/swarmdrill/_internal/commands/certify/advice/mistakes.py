@@ -117,7 +117,7 @@ _POSTGRESQL = (
     Mistake(
         "roles-not-dumped",
         message("pg_dump saves no roles. Use `pg_dumpall`, or load `pg_dumpall --globals-only` first."),
-        "missing (role|settings of) ",
+        "missing (settings of )?role ",
         "postgresql",
         uses=r"\bpg_dump\b",
         lacks="pg_dumpall",
@@ -215,8 +215,8 @@ _POSTGRESQL = (
         ),
         "(missing|changed) (settings of|owner of|grant on) (role .* in )?database ",
         "postgresql",
-        uses=r"pg_dumpall.*(-only|\s-[gr]\b)|pg_restore",
-        lacks=r"pg_restore.* (--create|-C)\b",
+        uses=r"\bpg_dump\b|pg_restore",
+        lacks=r"pg_restore.* (--create|-C)\b|\A(?![\s\S]*pg_restore)[\s\S]*pg_dump.* (--create|-C)\b",
     ),
     Mistake(
         "rows-hidden-by-policy",

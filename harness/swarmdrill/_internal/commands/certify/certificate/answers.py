@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.messages import Message, from_stored_text, message
 from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.commands.certify.step_errors import without_harmless_errors
@@ -56,7 +56,7 @@ def disaster_rows(certificate: Certificate, result: DisasterResult, names: Seque
     yield from Label.WHERE.rows(names)
     yield from Label.BACK.rows(describe_restored_data([result]))
     yield from Label.WHY.rows(_describe_step_errors(result, failures))
-    yield from fix_rows(each.reasons[0].advice for each in failures)
+    yield from fix_rows(_list_advice(failures))
     yield from Label.TIME.rows(sentences.trial_summary(result))
 
 
@@ -85,6 +85,18 @@ def describe_restored_data(results: Sequence[DisasterResult]) -> Iterator[Messag
     doubtful = {f"{row.kind} {row.name}" for row in rows if row.status in (Coverage.LOST, Coverage.NOT_CHECKED)}
     if names := sorted(restored - doubtful):
         yield message("{each:,}", each=names)
+
+
+def _list_advice(failures: Sequence[Finding[StoredReason]]) -> Iterator[str]:
+    """Yield each failure's advice. If there are several pieces, those about data begin with its name."""
+    subjects_by_advice: dict[str, list[str]] = {}
+    for reason in (each for failure in failures for each in failure.reasons if each.advice):
+        subjects = subjects_by_advice.setdefault(reason.advice, [])
+        if reason.id in DATA_CAUSES and reason.subject and reason.subject not in subjects:
+            subjects.append(reason.subject)
+    for advice, subjects in subjects_by_advice.items():
+        is_ambiguous = subjects and len(subjects_by_advice) > 1
+        yield message("{name}: {why}", name=subjects, why=from_stored_text(advice)) if is_ambiguous else advice
 
 
 def _has_data_back(database: DatabaseResult) -> bool:
