@@ -209,9 +209,7 @@ def _describe_host(host: HostRecord) -> str:
 
 def _describe_method(table: Table, run: BenchRun, usual_host: str) -> str:
     command = f"{table.command} BASE={run.sides[0]}" if table == TURNAROUND else table.command
-    sentences = [
-        f"`{command} N={run.rounds}` ([values at {run.sides[-1]}](../measured/{table.file.name}))."
-    ]
+    sentences = [f"`{command} N={run.rounds}` ([values at {run.sides[-1]}](../measured/{table.file.name}))."]
     if (host := _describe_host(run.host)) != usual_host:
         sentences.append(f"This benchmark ran on a host with {host}.")
     if requirement := PARTS.get(table, "").partition("; needs ")[2]:

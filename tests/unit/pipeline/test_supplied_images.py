@@ -9,6 +9,7 @@ from swarmdrill._internal.lab.workload.image_names import alias_of, without_alia
 from swarmdrill._internal.pipeline.execution import supplied_images
 from swarmdrill._internal.pipeline.execution.disasters import NO_SUCH_IMAGE
 from swarmdrill._internal.pipeline.request.compose_file import Adaptation
+from swarmdrill._internal.pipeline.request.drill_file import Drill
 from swarmdrill._internal.pipeline.stacks.images import pinned_tag, registry_of
 from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
@@ -60,6 +61,23 @@ def test_image_gets_an_alias_only_if_the_registry_has_another(monkeypatch, in_re
     cluster, deployed, _ = protect(monkeypatch, in_registry)
     assert deployed == expected
     assert cluster.machines[0].images == {NAME: SUPPLIED, expected: SUPPLIED}
+
+
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        ({}, False),
+        ({"lab": {"network": "open"}}, True),
+        ({"lab": {"network": "isolated", "allow": ["registry.test"]}}, True),
+        ({"servers": {"registry": {"host": "registry.test"}}}, True),
+        ({"prepare": [{"run": "./start-registry"}]}, True),
+        ({"client": {"packages": ["docker-registry"]}}, True),
+    ],
+)
+def test_trial_pull_is_skipped_only_if_no_registry_can_answer(keys, expected):
+    steps = [{"run": "true"}]
+    document = {"version": 1, "stack": "stack.yml", "lab": {"network": "isolated"}, "backup": steps, "restore": steps}
+    assert supplied_images.may_reach_registry(Drill.model_validate(document | keys)) is expected
 
 
 @pytest.mark.parametrize(

@@ -26,6 +26,7 @@ from swarmdrill._internal.pipeline.execution.steps import require_steps_succeede
 from swarmdrill._internal.pipeline.execution.supplied_images import (
     describe_aliases,
     find_replaced_images,
+    may_reach_registry,
     protect_from_pulls,
 )
 from swarmdrill._internal.pipeline.execution.task_output import select_task_output
@@ -66,7 +67,7 @@ def deploy_workload(
     context.task_reader.output_filter = select_task_output
     with servers.attribute_errors_to_failed_servers(context.cluster):
         _prepare_lab(context, loaded_images, on_lab_ready)
-        supplied_images = protect_from_pulls(request.stacks, context.roles)
+        supplied_images = protect_from_pulls(request.stacks, context.roles, can_pull=may_reach_registry(context.drill))
         context.step_runner.remarks += describe_aliases(request.stacks)
         canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
         provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.as_host)

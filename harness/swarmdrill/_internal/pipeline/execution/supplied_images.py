@@ -23,6 +23,7 @@ from swarmdrill._internal.lab.workload.services import list_task_containers
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.execution.steps import run_shell_line
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
+from swarmdrill._internal.pipeline.request.drill_file import Drill
 from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS
 
 _WHY = message("list the tasks' images")
@@ -43,7 +44,16 @@ def content_digest(inspected: Mapping[str, Any]) -> str:
     return hashlib.sha256(content.encode()).hexdigest()
 
 
-def protect_from_pulls(stacks: Mapping[str, ComposeFile], roles: MachineRoles) -> dict[str, SuppliedImage]:
+def may_reach_registry(drill: Drill) -> bool:
+    """Whether any registry can answer the nodes before the stacks are deployed."""
+    has_route_out = not drill.lab.is_isolated or drill.lab.allow
+    may_run_registry = drill.servers.registry or drill.has_setup_steps or drill.lab.packages or drill.client.packages
+    return bool(has_route_out or may_run_registry)
+
+
+def protect_from_pulls(
+    stacks: Mapping[str, ComposeFile], roles: MachineRoles, *, can_pull: bool = True
+) -> dict[str, SuppliedImage]:
     """Put an alias into the stacks for each image that a pull would replace. Return the supplied images by service.
 
     Call it after the setup steps, which may start a registry or replace an image on purpose.
@@ -54,7 +64,7 @@ def protect_from_pulls(stacks: Mapping[str, ComposeFile], roles: MachineRoles) -
         digests = {node: digest for node in roles.cluster.machines if (digest := _read_digest(node, name))}
         if digests:  # no node has an image that was moved to the lab's own registry
             images[name] = SuppliedImage(name, frozenset(digests.values()))
-            if _is_replaced_by_pull(images[name], next(iter(digests)), roles.client):
+            if can_pull and _is_replaced_by_pull(images[name], next(iter(digests)), roles.client):
                 _use_alias(stacks, name)
     roles.cluster.on_each(lambda node: tag_aliases(stacks, node), roles.cluster.machines)
     return {service: images[name] for service, name in names.items() if name in images}

@@ -13,6 +13,7 @@ from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 _RECEIVER = files("swarmdrill._internal.pipeline") / "on_machines" / "receive-stream"
+_PIPE_DIRECTORY = "/run"
 _LISTEN_SECONDS = 60
 _CONNECT_SECONDS = 2
 
@@ -29,7 +30,7 @@ class Receiver:
 def start_receiver(node: Machine) -> Receiver:
     """Start a receiver, which ends with its stream, or after a minute without one. Raises LabBroken."""
     token = token_hex(16)
-    pipe = f"/run/swarmdrill-stream-{token_hex(4)}"
+    pipe = f"{_PIPE_DIRECTORY}/swarmdrill-stream-{token_hex(4)}"
     program = shlex.quote(_RECEIVER.read_text(encoding="utf-8"))
     port = node.shell.quietly(f"python3 -ISc {program} {node.address} {pipe} {_LISTEN_SECONDS}", token)
     return Receiver(int(port), token, pipe)
