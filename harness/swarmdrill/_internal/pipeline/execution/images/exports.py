@@ -1,7 +1,7 @@
 """Export images from this host's Docker into a lab's directory, once per lab."""
 
 import hashlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from threading import Lock, Semaphore, Thread
@@ -16,7 +16,8 @@ from swarmdrill._internal.pipeline.request.drill_file import Drill
 from swarmdrill._internal.pipeline.request.image_archives import find_missing_layers
 from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS, name_on_host
 
-_export_slots = Semaphore(3)  # more would starve the booting nodes
+_PARALLEL_EXPORTS = 3  # more would starve the booting nodes
+_export_slots = Semaphore(_PARALLEL_EXPORTS)
 _locks_by_archive: dict[Path, Lock] = {}
 
 
@@ -25,15 +26,27 @@ def list_host_images(stacks: Mapping[str, ComposeFile]) -> list[str]:
     return sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})
 
 
-def start_exports(images: Iterable[str], lab: Lab) -> None:
-    """Export images in the background."""
+def start_exports(images: Sequence[str], lab: Lab) -> None:
+    """Export images in the background, the largest first so that they finish together."""
 
     def export(image: str) -> None:
         with suppress(LabBroken, OSError):  # `export_image` finds no archive, and reports its own attempt
             _ensure_exported(image, lab)
 
-    for image in images:
+    for image in _largest_first(images, lab):
         Thread(target=export, args=(image,), daemon=True).start()
+
+
+def _largest_first(images: Sequence[str], lab: Lab) -> Sequence[str]:
+    if len(images) <= _PARALLEL_EXPORTS:
+        return images
+    host = registry.provider_of_lab(lab).host
+    names = [name_on_host(each, host) for each in images]
+    try:
+        sizes = host.docker("image", "inspect", "--format={{.Size}}", "--", *names).split()
+    except ClientFailed:  # the host lacks one, which the nodes may pull
+        return images
+    return [image for _, image in sorted(zip(map(int, sizes), images, strict=True), reverse=True)]
 
 
 def export_image(image: str, lab: Lab, drill: Drill) -> Path | None:
