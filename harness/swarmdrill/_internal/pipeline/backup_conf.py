@@ -16,9 +16,10 @@ from swarmdrill._internal.pipeline.request.servers import Servers
 
 _QUOTED = r"""(?:'[^']*+'|"[^"]*+")"""
 _QUOTED_OR_COMMENT = re.compile(rf"({_QUOTED})|(?<!\S)#.*")
+# Atomic groups, because Debian 12's Python matches too much with a possessive quantifier on a group.
 _ASSIGNMENT = re.compile(
     r"(?m)^[ \t]*+(?:export )?(?P<name>\w+)(?P<appends>\+?)="
-    rf"""(?:\((?P<items>(?:{_QUOTED}|[^'"()])*+)\)|(?P<word>(?:{_QUOTED}|[^'"()\s;&|])*+))[ \t]*$"""
+    rf"""(?:\((?P<items>(?>(?:{_QUOTED}|[^'"()])*))\)|(?P<word>(?>(?:{_QUOTED}|[^'"()\s;&|])*)))[ \t]*$"""
 )
 _LOADS_CREDENTIALS = "if [[ -e /etc/swarm-backup.env ]]; then source /etc/swarm-backup.env; fi"
 _TIME_SPAN = r"(?=.*[1-9])( *\d++(\.\d++)? *+(s|sec|seconds?|m|min|minutes?|h|hr|hours?|d|days?|w|weeks?)?)+"
