@@ -1,6 +1,11 @@
 """Load the swarmdrill pytest plugin, and point a bare `pytest` to the scenarios."""
 
+import gc
+
 import pytest
+
+# With Python's default of 700, the garbage collector keeps rescanning the imported modules and the collected tests.
+gc.set_threshold(max(gc.get_threshold()[0], 50_000))
 
 pytest_plugins = ("swarmdrill._internal.pytestplugin.hooks",)
 

@@ -1,5 +1,6 @@
 """Build steps that pyproject.toml cannot express."""
 
+import gc
 import json
 import runpy
 import shutil
@@ -36,4 +37,5 @@ class BuildWithScenarios(build_py):
         stubs.write(package)
 
 
+gc.disable()  # the build is short, and the collector would keep rescanning the syntax trees of the stubs
 setup(cmdclass={"build_py": BuildWithScenarios})

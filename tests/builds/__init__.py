@@ -7,6 +7,8 @@ import zipfile
 from dataclasses import dataclass
 from pathlib import Path
 
+from fakes import STARTUP
+
 SECONDS = 120
 
 
@@ -16,6 +18,7 @@ def run(*command: str | Path, cwd: Path, **variables: str) -> "subprocess.Comple
     inherited = {key: value for key, value in os.environ.items() if not key.startswith(excluded)}
     # An installed package would otherwise keep its work directory in the real home.
     inherited["XDG_STATE_HOME"] = str(cwd.parent / "state")
+    inherited["PYTHONPATH"] = str(STARTUP)
     return subprocess.run(
         command, cwd=cwd, env={**inherited, **variables}, capture_output=True, text=True, timeout=SECONDS
     )

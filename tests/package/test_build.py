@@ -5,8 +5,8 @@ import re
 import runpy
 import shutil
 import stat
-import tarfile
 import zipfile
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -20,6 +20,7 @@ PROVIDERS = ("containers", "libvirt", "virtualbox")
 UNTAGGED_VERSION = re.compile(r"0\.1\.dev\d+\+g[0-9a-f]{7,}")
 
 
+@cache
 def expected_files(source: Path) -> dict[str, bool]:
     """Return the paths that the wheel must have, with whether each is executable.
 
@@ -89,7 +90,7 @@ def test_data_file_missing_from_pyproject_is_detected(
     # A deleted module that an earlier build left behind must not get into the wheel.
     (source / "build" / "lib" / "swarmdrill").mkdir(parents=True)
     (source / "build" / "lib" / "swarmdrill" / "was_here.py").touch()
-    expected = set(expected_files(source))
+    expected = set(expected_files(clone))
     actual = set(wheel_files(build("wheel", source, tmp_path / "dist")))
     assert expected.symmetric_difference(actual) == lost_files
 
@@ -103,8 +104,7 @@ def test_wheel_metadata_has_readme_license_and_python_version(clone: Path, wheel
 
 def test_the_sdist_builds_the_same_wheel_without_git(clone: Path, wheel: Path, tmp_path: Path) -> None:
     sdist = build("sdist", clone, tmp_path / "dist")
-    with tarfile.open(sdist) as file:
-        file.extractall(tmp_path, filter="data")
+    run_checked("tar", "-xf", sdist, "--no-same-owner", cwd=tmp_path)
     (source,) = (path for path in tmp_path.iterdir() if path.name != "dist")
     top_level_names = {path.name for path in source.iterdir()}
     assert {"LICENSE", "README.md", "harness", "scenarios", "pyproject.toml", "setup.py"} <= top_level_names
@@ -134,8 +134,7 @@ def test_git_archive_of_a_tag_gets_its_version(clone: Path, tmp_path: Path) -> N
     tagged = copy_clone(clone, tmp_path / "tagged", git=True)
     run_checked("git", "tag", "v0.3", cwd=tagged)
     run_checked("git", "archive", "--prefix=archive/", f"--output={tmp_path / 'archive.tar'}", "HEAD", cwd=tagged)
-    with tarfile.open(tmp_path / "archive.tar") as file:
-        file.extractall(tmp_path, filter="data")
+    run_checked("tar", "-xf", "archive.tar", "--no-same-owner", cwd=tmp_path)
     assert version_of(prepare_metadata(tmp_path / "archive", tmp_path / "dist")) == "0.3"
 
 

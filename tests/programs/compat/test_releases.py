@@ -12,6 +12,7 @@ import warnings
 import pytest
 from released_table import RELEASES, ROOT, released_files, released_names, renamed_parameters
 
+from fakes import STARTUP
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure
 from swarmdrill._internal.procedures import loading
@@ -60,7 +61,7 @@ def test_released_scenarios_are_collected_without_a_warning(commit, tmp_path):
     shutil.copytree(ROOT / "harness", tmp_path / "harness")
     (tmp_path / "pyproject.toml").touch()
     command = [sys.executable, "-mpytest", "--import-mode=importlib", "--collect-only", "-q", "-Werror", "scenarios"]
-    environment = {**os.environ, "PYTHONPATH": str(tmp_path / "harness")}
+    environment = {**os.environ, "PYTHONPATH": f"{tmp_path / 'harness'}:{STARTUP}"}
     finished = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=300)
     assert finished.returncode == 0, finished.stdout + finished.stderr
     assert finished.stdout.count("::test_") >= MIN_SCENARIOS, finished.stdout

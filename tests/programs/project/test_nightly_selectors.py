@@ -9,7 +9,7 @@ from itertools import pairwise
 
 import pytest
 
-from fakes import ROOT
+from fakes import ROOT, STARTUP
 from nightly import profile
 
 SELECTIONS = [
@@ -36,6 +36,7 @@ def target_arguments(target):
 def collect(target, options):
     command = [sys.executable, "-mpytest", "--collect-only", "-qq", *target_arguments(target), *shlex.split(options)]
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "SWARMDRILL_"))}
+    environment["PYTHONPATH"] = str(STARTUP)
     return subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=300)
 
 
