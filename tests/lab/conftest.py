@@ -11,15 +11,18 @@ import pytest
 from product.checkout import ROOT
 from product.running import Product
 
+# The prefixes of the tests of `make judge` that take several minutes each.
+_LONG_TESTS = ("test_upgrade_", "test_retries_", "test_quick_case_", "test_traffic_")
+
 
 @pytest.hookimpl(tryfirst=True)  # before xdist reads the groups
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark the tests in `procedures` for `make judge`, and put the tests that use `whole_checkout` on one worker.
 
-    Those tests exclude each other, so on several workers they would only wait for the lock. The tests of refusals
-    are short, so they run last and let the workers finish together.
+    Those tests exclude each other, so on several workers they would only wait for the lock. Long tests run first
+    and the short tests of refusals last, so that the workers finish together.
     """
-    items.sort(key=lambda item: item.path.stem.endswith("refusals"))
+    items.sort(key=lambda item: (item.path.stem.endswith("refusals"), not item.name.startswith(_LONG_TESTS)))
     for item in items:
         if item.path.is_relative_to(Path(__file__).with_name("procedures")):
             item.add_marker(pytest.mark.judge)
