@@ -84,7 +84,8 @@ METHODS = {
     "test discovery and scheduling. The processor time is that of the whole host, which must be otherwise idle. "
     "Each side holds three elections of 10 to 20 s, so the wall time varies between rounds.",
     "turnaround": "The same run measures the cold backup above. The failing drill runs with `--pause=failed`. Its time "
-    "excludes the pause, but includes saving the lab for the retries. Each retry passes, and counts from the choice to "
+    "excludes the pause and the lab's save before the deployment, but includes its save after the disaster. "
+    "Each retry passes, and counts from the choice to "
     "the next prompt. The [stack with 1 GB of images](../../tools/bench/large_images/stack.yml) has six images from "
     "Debian and conda-forge packages, of 14 to 557 MB. It runs on one manager and two workers, with one database "
     "pinned to each worker. Its time counts from the start until `docker stack deploy` returns, when every node has "

@@ -1,5 +1,6 @@
 """Time drills and retries against a base commit: `make bench ARGS=--turnaround BASE=COMMIT`."""
 
+import json
 import shutil
 import subprocess
 import time
@@ -88,7 +89,18 @@ def time_retries(checkout: Checkout, project: Path) -> Seconds:
         pause_seconds = time.monotonic() - paused
         terminal.enter("f")
         terminal.expect_exit(ExitStatus.FAILED)
-        return {"tutorial, failing": time.monotonic() - started - pause_seconds, **seconds}
+        drill_seconds = time.monotonic() - started - pause_seconds
+    return {"tutorial, failing": drill_seconds - _first_save_seconds(project / "reports"), **seconds}
+
+
+def _first_save_seconds(reports: Path) -> float:
+    """Return the time for saving the lab before the deployment, which a drill without `--pause` does not do.
+
+    The second save stays in the drill's time, because the swarm settles meanwhile.
+    """
+    events = map(json.loads, (reports / "events.jsonl").read_bytes().splitlines())
+    steps = (each for each in events if each["event"] == "StepFinished")
+    return next((each["duration"] for each in steps if each["title"] == "save the lab for a retry"), 0.0)
 
 
 def time_deployment(figure: str, checkout: Checkout, project: Path) -> Seconds:
