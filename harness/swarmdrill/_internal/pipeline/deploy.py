@@ -81,7 +81,7 @@ def deploy_workload(
 
 def _prepare_lab(context: DrillContext, loaded_images: Collection[str], on_lab_ready: Callable[[], None]) -> None:
     roles, drill, request = context.roles, context.drill, context.request
-    # This may form the swarm anew, so it precedes every change to the swarm.
+    # This may form the swarm again, so it precedes every change to the swarm.
     loaded_images = loaded_images or share_images(request.drill, request.stacks, roles.cluster)
     if drill.lab.swarm_init_options:
         recreate_swarm(roles.cluster, drill.lab.swarm_init_options)

@@ -56,7 +56,7 @@ class _Store:
 def share_images(drill: LoadedDrill, stacks: Mapping[str, ComposeFile], cluster: Cluster) -> list[str]:
     """Give all nodes the images, if copying is possible and quicker. Return the archives' names, or else none.
 
-    The swarm must be unused: an engine reads its store only as it starts, so the swarm is formed anew.
+    The swarm must be unused: an engine reads its store only as it starts, so the swarm is formed again.
     Raises LabBroken.
     """
     source, *others = cluster.machines
