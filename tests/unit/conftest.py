@@ -107,6 +107,8 @@ def fake_engine() -> FakeEngine:
 def pytest_configure(config: pytest.Config) -> None:
     """Install the process's fence. It is active only while unit tests are collected or run."""
     settings.load_profile("unit")
+    # `inspect` resolves the path of every loaded module, and on Debian this one is a link into /etc.
+    sys.modules.pop("sitecustomize", None)
     imports = tempfile.TemporaryDirectory(prefix="swarmdrill-unit-")
     config.add_cleanup(imports.cleanup)
     config.stash[_imports] = Path(imports.name)

@@ -56,8 +56,6 @@ _KILLS = frozenset({"os.kill", "os.killpg"})
 _REACHES = {"socket.connect": 1, "socket.sendto": 1, "socket.bind": 1, "socket.getaddrinfo": 0}
 _LOOPBACK = frozenset({"127.0.0.1", "::1", "localhost"})
 _STANDARD = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib"))
-# On Debian, this module of the standard library is a link into /etc.
-_SITE_MODULE = os.path.realpath(Path(sysconfig.get_path("stdlib"), "sitecustomize.py"))
 _HERE = str(Path(__file__).parent)
 # The originals, saved before they are wrapped.
 _open, _close, _readlink = os.open, os.close, os.readlink
@@ -167,7 +165,7 @@ class Fence:
         if real.startswith("/proc/"):
             _, _, entry, *rest = real.split("/")
             return rest[:1] in _OWN_PROC_ENTRIES if entry == str(os.getpid()) else self._is_child(entry)
-        if real in _DEVICES or real == _SITE_MODULE or real.startswith(_NO_FILES):
+        if real in _DEVICES or real.startswith(_NO_FILES):
             return True
         if any(real.startswith(each + os.sep) for each in self._others):
             return False
