@@ -310,8 +310,7 @@ def _describe_damage_kind(cause: Cause, groups: Sequence[FileGroup]) -> Iterator
     if all(each.content == "returned" for each in groups):
         fault = message("deleted before the last backup, but back")
     if files := [each for each in groups if each.kind == "file"]:
-        number, size = count_files(files), files[0].size
-        yield message("{fault}: {number} of the files (one had {size} bytes)", fault=fault, number=number, size=size)
+        yield message("{fault}: {number} of the files", fault=fault, number=count_files(files))
     if number := sum(each.count for each in groups if each.kind == "directory"):
         yield message("{fault}: {number} of the directories", fault=fault, number=number)
     if any(each.kind == "marker" for each in groups):

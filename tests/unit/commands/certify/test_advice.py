@@ -65,6 +65,7 @@ IN_COMMANDS = {
         "no-snapshot": ("database-inconsistent", "mysqldump", "mariabackup --prepare"),
     },
     "redis": {
+        "database-not-selected": ("missing rows of database db3", "redis-cli --pipe", "redis-cli --rdb a"),
         "container-started-by-hand": ("procedure-changed-the-swarm: no longer manages", "docker start a", "docker ps"),
         "redis-accounts-not-saved": (
             "missing account clerk",
@@ -91,7 +92,7 @@ IN_COMMANDS = {
     },
     "sqlite": {
         "sqlite-dump-incomplete": ("lowered index-agrees", "sqlite3 a .dump", "sqlite3 a .backup"),
-        "sqlite-part": ("database-differs", "sqlite3 a '.dump notes'", "sqlite3 a .dump > b"),
+        "sqlite-part": ("database-differs", "sqlite3 a '.dump $tables'", "sqlite3 a .dump > b"),
         "replaced-under-application": ("lost while running", "cp a b", "cp a b; sqlite3 c '.restore b'"),
         "hidden-files-skipped": ("data-missing", "tar cf a.tar *", "rm *; tar cf a.tar ."),
         "existing-files-kept": ("data-changed", "cp -an a b", "cp -a a b"),
@@ -106,6 +107,7 @@ IN_COMMANDS = {
 }
 # By mistake: the engine, the symptom and the error.
 IN_ERRORS = {
+    "program-not-run": ("", "step-failed: backup: exit status 126", ""),
     "roles-loaded-late": ("postgresql", "missing owner of table t", 'ERROR: role "shop" does not exist'),
     "older-client": ("", "step-failed", "pg_dump: error: aborting because of server version mismatch"),
     "definer-missing": ("mysql", "step-failed", "ERROR 1449: The user specified as a definer does not exist"),
@@ -156,7 +158,7 @@ def test_mistake_needs_its_error(name):
 
 def test_advice_names_the_option_and_the_recipe():
     advice = choose_advice(Cause.DATABASE_DIFFERS, Evidence(frozenset({"mysql"}), ROWS, commands="mysqldump --no-data"))
-    assert advice.startswith("The procedure uses --no-data. ")
+    assert advice.startswith("The procedure uses `mysqldump --no-data`. ")
     assert advice.endswith("Recipe: docs/recipes.md#mysql-and-mariadb")
 
 
@@ -216,7 +218,7 @@ def test_options_of_a_backup_service_are_named(service):
     drill = SimpleNamespace(resolve_path=None, drill=SimpleNamespace(carry=[]))
     commands = read_commands(drill, [], [{"services": {"backup": service}}])
     evidence = Evidence(frozenset({"postgresql"}), "changed routine f() in EXECUTE for PUBLIC", commands=commands)
-    assert choose_advice(Cause.DATABASE_DIFFERS, evidence).startswith("The procedure uses -O and -x. ")
+    assert " -O -x`. " in choose_advice(Cause.DATABASE_DIFFERS, evidence)
 
 
 @pytest.mark.parametrize(
@@ -285,3 +287,17 @@ def test_advice_on_a_private_error_quotes_nothing():
     advice = advise_on_errors(SimpleNamespace(phase="restore", succeeded=False, result=result))
     assert "pg_dumpall --globals-only" in advice
     assert "private_name" not in advice
+
+
+@pytest.mark.parametrize(
+    ("command", "quoted"),
+    [
+        ("pg_restore -U a -n public -d shop", "pg_restore -n public"),
+        ("mysqldump -psecret --ignore-table=shop.orders", "mysqldump --ignore-table=shop.orders"),
+        ("mysqldump --where=secret -t shop", "mysqldump --where -t"),
+        ("tar --exclude=secret --exclude=other", "tar --exclude"),
+    ],
+)
+def test_advice_quotes_the_program_and_object_names_but_no_values(command, quoted):
+    evidence = Evidence(frozenset({"postgresql", "mysql"}), f"{ROWS}\ndata-missing", commands=command)
+    assert choose_advice(Cause.DATABASE_DIFFERS, evidence).startswith(f"The procedure uses `{quoted}`. ")

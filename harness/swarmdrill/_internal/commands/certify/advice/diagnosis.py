@@ -25,7 +25,8 @@ from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 _PROCEDURE_FAILURES = {Cause.STEP_FAILED, Cause.STEP_TIMED_OUT, *BACKUP_FLAWS}
 _WITHOUT_LEAD = {
     Cause.DATABASE_DIFFERS: message(
-        "The evidence does not show the cause. Replace the dump and the load with the tested ones."
+        "The evidence does not show the cause. It can be in the backup as well as in the restore: compare both with "
+        "the tested commands."
     ),
     Cause.QUERY_MISMATCH: message(
         "Check that every task's data is saved and restored, and that the query is sorted and independent of the time. "

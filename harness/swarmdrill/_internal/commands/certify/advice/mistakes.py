@@ -13,6 +13,12 @@ RECIPES = {
     "mongodb": "docs/recipes.md#mongodb",
     "sqlite": "docs/recipes.md#sqlite",
 }
+# Only the names of database objects are quoted. Other arguments can hold values or file names, which no report may.
+_SELECTION = re.compile(
+    r"(pg_\w+ (?=-[tTnN] )|\S+ (?=--))"
+    r"(?P<option>(-\w|--(exclude-?|ignore-)?(table|table-data|schema|database|db|[cC]ollection))"
+    r"[= ]['\"]?[\w.*]+['\"]?)"
+)
 _NAMED_EXCLUSION = re.compile(
     r"(--(exclude|ignore)-table(-data)?|--excludeCollection|-T)[= ]['\"]?(\w+\.)?(?P<table>\w+)['\"]?(?!\S)"
 )
@@ -48,9 +54,16 @@ class Options:
     names: str
 
     def find_in(self, commands: str) -> list[str]:
-        calls = re.finditer(rf"\b(?:{self.program})\b(?P<arguments>(?:(?!&&)[^\n|;])*)", commands)
-        option = re.compile(rf"""[\s"']({self.names})(?![\w-])""")
-        return [found[1] for call in calls for found in option.finditer(call["arguments"])]
+        """Return each call that has such options, as its program followed by only those."""
+        calls = []
+        for call in re.finditer(rf"\b(?P<program>{self.program})\b(?P<rest>(?:(?!&&)[^\n|;])*)", commands):
+            words = []
+            for option in re.finditer(rf"""[\s"']({self.names})(?![\w-])""", call["rest"]):
+                selection = _SELECTION.match(f"{call['program']} {call['rest'][option.start(1) :]}")
+                words.append(selection["option"] if selection else option[1])
+            if words:
+                calls.append(f"`{call['program']} {' '.join(dict.fromkeys(words))}`")
+        return calls
 
 
 @dataclass(frozen=True)
@@ -284,7 +297,8 @@ _MYSQL = (
     Mistake(
         "accounts-not-dumped",
         message(
-            "A dump of one database has no accounts and no other database. Use `--all-databases --flush-privileges`."
+            "The dump has only the databases that it is given, and no accounts. Check that list, or use "
+            "`--all-databases --flush-privileges`."
         ),
         "missing (account|role|grant|database) ",
         "mysql",
@@ -474,6 +488,17 @@ _REDIS = (
         uses=r"\.aof\b",
         lacks=r"dump\.rdb|--rdb",
     ),
+    Mistake(
+        "database-not-selected",
+        message(
+            "redis-cli uses database 0 unless told otherwise. Export each database, and load it after `SELECT N`, "
+            "or save them all with `redis-cli --rdb FILE`."
+        ),
+        r"\A(?![\s\S]*^missing rows of database db0)[\s\S]*^missing (rows of )?database db[1-9]",
+        "redis",
+        uses="-cli",
+        lacks=r"[.-]rdb\b|\.aof\b|/volumes/",
+    ),
 )
 _MONGODB = (
     Mistake(
@@ -617,7 +642,7 @@ _SQLITE = (
         ),
         "database-differs",
         "sqlite",
-        uses=r"\.dump +(\w|--data-only)|\.import|sqlite3.*(-csv|\.mode)",
+        uses=r"\.dump +([\w$]|--data-only)|\.import|sqlite3.*(-csv|\.mode)",
     ),
     Mistake(
         "sqlite-not-empty",
@@ -686,8 +711,19 @@ _ANY_ENGINE = (
         printed="command not found|executable file not found",
     ),
     Mistake(
+        "program-not-run",
+        message(
+            "Exit status 126 or 127 means that a program is missing or not executable. After docker exec, check "
+            "that the image has it."
+        ),
+        "step-failed.*exit status 12[67]$",
+    ),
+    Mistake(
         "files-excluded",
-        message("If that covers the lost files, remove it. Only if they need no backup, list them in data.ignore."),
+        message(
+            "Remove or narrow whichever exclusion matches the lost files. "
+            "Only if they need no backup, list them in data.ignore."
+        ),
         "data-missing",
         options=Options(
             "tar|rsync|restic|borg|zip|rclone|dump",

@@ -108,7 +108,7 @@ def _has_data_back(database: DatabaseResult) -> bool:
 
 def _describe_step_errors(result: DisasterResult, failures: Sequence[Finding[StoredReason]]) -> Iterator[Message]:
     """Quote what the steps printed, apart from harmless errors and those that a finding already quotes."""
-    shown = " ".join(word for failure in failures for each in failure.reasons for word in each.text.split())
+    shown = " ".join(word for _, text in failure_rows(failures) for word in text.split())
     for errors in without_harmless_errors(result.step_errors):
         lines = [line for line in errors.lines if line not in shown]
         if not lines:
