@@ -67,7 +67,7 @@ def test_enter_finishes_and_the_run_goes_on(user, capsys):
 def test_only_a_passing_retry_recommends_the_whole_drill(user, capsys, key, passes):
     assert not user.answers(key, "n")
     assert user.prompt.wants_new_lab
-    assert ("signs nothing" in capsys.readouterr().out) is passes
+    assert ("The retry passed" in capsys.readouterr().out) is passes
 
 
 @pytest.mark.parametrize("key", ["r", "s", "n"])

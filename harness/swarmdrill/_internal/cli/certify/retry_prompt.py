@@ -59,7 +59,7 @@ class RetryPrompt:
         if not self.inputs.list_changed():
             return True
         self.excuses_edits = were_inputs_unchanged
-        _show(message("This run ends with the result of its first attempt, for your files as they were then."))
+        _show(message("The summary below is that of the first attempt, before your edits."))
         return False
 
     def _retry(self, attempt: Callable[[DrillRequest], DrillOutcome]) -> None:
@@ -73,7 +73,7 @@ class RetryPrompt:
         _print_outcome(self.drill, outcome, self.deliver_names(request.private_names))
         if outcome.verdict is DrillVerdict.RESTORES:
             text = message(
-                "The retry passed in {seconds:.0f} s, but it signs nothing. Choose n to run the whole drill.",
+                "The retry passed in {seconds:.0f} s. For a certificate, choose n to run the whole drill.",
                 seconds=time.monotonic() - started_at,
             )
             _show(text)
@@ -99,7 +99,7 @@ class RetryPrompt:
     def _show_menu(self, attempts: Attempts, obstacles: dict[Choice, Message]) -> None:
         lab = attempts.cluster.lab
         print()
-        _show(message("The lab stays up for {minutes:g} minutes. To log in to a node:", minutes=self.minutes))
+        _show(message("The lab waits {minutes:g} minutes for each answer. To log in to a node:", minutes=self.minutes))
         for node in lab.plan().nodes:
             print(f"  ssh -F {shlex.quote(str(lab.ssh_config))} {node.name}")
         _show(message("Edit your files, and then choose:"))
@@ -107,9 +107,13 @@ class RetryPrompt:
             (
                 Choice.RESTORE_AGAIN,
                 message("Restore again"),
-                message("repeat the disaster, and restore the same backup"),
+                message("for an edit to the restore; uses the same backup"),
             ),
-            (Choice.START_AGAIN, message("Start again"), message("reset this lab, and repeat all from the deployment")),
+            (
+                Choice.START_AGAIN,
+                message("Start again"),
+                message("for an edit to the backup or the stack; resets this lab"),
+            ),
             (Choice.NEW_LAB, message("New lab"), message("run the whole drill, for a new certificate")),
             (Choice.FINISH, message("Finish"), message("keep the result of the first attempt")),
         ):
