@@ -50,7 +50,7 @@ def find_restore_losses(expected: ExpectedWrites, state: DatabaseState) -> Itera
     if not state.writes:  # the backup may select its tables by name
         return
     if not has_writer_tables(state):  # they sort first and last, so in production one of the user's would be lost
-        text = message("only one of the writer's two tables is back, so the procedure may skip its first or last table")
+        text = message("only one of the writer's two tables is back, so the procedure stops partway or skips a table")
         yield Cause.WRITES_LOST, text
         return
     present = complete_writes(state)
