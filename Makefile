@@ -35,7 +35,7 @@ $(foreach name,$(filter $(SETTINGS),$(GIVEN)),$(if $(strip $(value $(name))),$(e
 
 $(if $(filter yes no auto,$(CONTAINER)),,$(error CONTAINER must be yes, no or auto))
 # These targets need no setup, or need the host itself. So do virtual machines.
-HOST_TARGETS := help clean lock drill-vm fresh fresh-proof integration-and-fresh stock-host
+HOST_TARGETS := help clean lock drill-vm fresh fresh-proof stock-host
 OTHER_PROVIDER := $(filter-out docker,$(SWARMDRILL_PROVIDER))
 ifneq ($(filter-out $(HOST_TARGETS),$(MAKECMDGOALS)),)
   ifeq ($(CONTAINER),yes)
@@ -95,23 +95,17 @@ run_suites = since=$$(date +%s); status=0; $(TOX_PARALLEL) -e $(1) || status=$$?
   .venv/bin/python .ci/count --since=$$since reports/junit $(2) && exit $$status
 TEST := lint,types,unit,core
 INTEGRATION := images,sessions,package,programs,lab,judge,chosen
-INTEGRATION_AND_FRESH := $(INTEGRATION),fresh
-INTEGRATION_RESULTS := sessions package programs lab judge scenarios
 
-.PHONY: test integration integration-and-fresh
-test integration integration-and-fresh: export SWARMDRILL_PROVIDER := docker
-test integration integration-and-fresh: export SWARMDRILL_N := $(or $(strip $(N)),2)
+.PHONY: test integration
+test integration: export SWARMDRILL_PROVIDER := docker
+test integration: export SWARMDRILL_N := $(or $(strip $(N)),2)
 test: setup  ## lint, types, the unit tests, and on real labs the full flow and the restore of one manager
 	@$(call run_suites,$(TEST),unit core)
 
 # `judge` and `chosen` run side by side, with two labs each: alone, `judge` would end with minutes of a single small lab.
-integration integration-and-fresh: export JUDGE_WORKERS := 2
+integration: export JUDGE_WORKERS := 2
 integration: setup  ## the other suites that a change must pass: processes, the package, labs and verdicts
-	@$(call run_suites,$(INTEGRATION),$(INTEGRATION_RESULTS))
-
-# `fresh` takes the place of `chosen` beside `judge`, which would otherwise leave a processor idle.
-integration-and-fresh: setup  ## run both targets in about the time of the first
-	@$(call run_suites,$(INTEGRATION_AND_FRESH),$(INTEGRATION_RESULTS) fresh)
+	@$(call run_suites,$(INTEGRATION),sessions package programs lab judge scenarios)
 
 .PHONY: lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue
 lint: setup  ## check style and format with ruff

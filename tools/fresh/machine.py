@@ -77,8 +77,6 @@ def start_command(image: str, network: str = "", name: str = "") -> list[str]:
         # The nested engine's overlayfs cannot be mounted on the container's root, which is overlayfs too.
         *("--mount", f"type=volume,destination=/var/lib/docker,volume-label={LABEL}"),
         *Containers(host).engine_run_arguments(image),
-        # It holds whole labs, so beside this host's labs it gets the processor time of four nodes.
-        "--cpu-shares=4096",
         *network_options,
         *(image, "sh", "-c", BOOT),
     ]

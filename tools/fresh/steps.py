@@ -88,7 +88,7 @@ USER_QUICKSTART = Step(
     USER,
     "one make quickstart reaches the Allure report, with TMPDIR and --reports-dir",
     f"python3 tools/fresh/terminal.py {PASSWORD} {shlex.quote(FIRST_SHELL)}",
-    1500 * HOST_TIMEOUT_SCALE,
+    1000 * HOST_TIMEOUT_SCALE,
     suite="scenarios",
 )
 USER_CLEAN = Step(USER, "make clean leaves nothing", f"make clean && {AUTHENTICATE} && sudo {LEFT} --engine-stays")

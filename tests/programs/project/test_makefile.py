@@ -19,7 +19,6 @@ from swarmdrill._internal.base.settings import OPTIONS
 SETUP_CALL = "python -m swarmdrill._internal.host.setup"
 TEST_SUITES = "lint,types,unit,core"
 INTEGRATION_SUITES = "images,sessions,package,programs,lab,judge,chosen"
-INTEGRATION_AND_FRESH = f"{INTEGRATION_SUITES},fresh"
 # The fake tools append a line to the file $CALLS, and fail if their command is in the comma-separated list $FAIL.
 # A setting is a make variable such as N=2 (the number of clusters), which the Makefile exports as SWARMDRILL_N=2.
 # The fake tox logs "tox ENVIRONMENTS ARGUMENTS SETTINGS". Without arguments, two spaces precede the settings.
@@ -210,10 +209,7 @@ def test_make_drill_fails_if_setup_or_scenarios_fail(checkout: Path, fail: str, 
     assert result.calls == called
 
 
-@pytest.mark.parametrize(
-    ("target", "suites"),
-    [("test", TEST_SUITES), ("integration", INTEGRATION_SUITES), ("integration-and-fresh", INTEGRATION_AND_FRESH)],
-)
+@pytest.mark.parametrize(("target", "suites"), [("test", TEST_SUITES), ("integration", INTEGRATION_SUITES)])
 def test_the_suites_always_use_containers(checkout: Path, target: str, suites: str) -> None:
     calls = run(checkout, "make", target, SWARMDRILL_PROVIDER="libvirt").calls
     assert calls == [SETUP_CALL, f"tox {suites}  SWARMDRILL_N=2 SWARMDRILL_PROVIDER=docker"]
@@ -236,8 +232,8 @@ def test_make_test_ends_with_the_total_of_this_run(checkout, suites, tox_status,
     assert output.splitlines()[-1 if passes else -2] == f"{total} passed, 0 failed"
 
 
-def test_only_judge_runs_beside_another_suite_with_labs() -> None:
-    """Four tox environments boot labs. `lab` runs alone. Then `judge` runs beside `chosen`, and later beside `fresh`.
+def test_only_judge_and_chosen_run_beside_another_suite_with_labs() -> None:
+    """The tox environments `lab`, `judge` and `chosen` boot labs. `lab` runs alone, and then the other two together.
 
     Any other overlap would boot too many labs, or starve them of processor time.
     """
@@ -251,7 +247,6 @@ def test_only_judge_runs_beside_another_suite_with_labs() -> None:
     before_labs = set(f"lint,types,unit,{INTEGRATION_SUITES}".split(",")) - {"lab", "judge", "chosen"}
     assert predecessors("lab") == before_labs
     assert predecessors("judge") == predecessors("chosen") == before_labs | {"lab"}
-    assert predecessors("fresh") == before_labs | {"lab", "chosen"}
 
 
 def test_make_clean_leaves_state_directory_removal_to_swarmdrill(checkout: Path) -> None:
@@ -314,9 +309,9 @@ def run_ci(checkout: Path, after_tox: str = "", **variables: str) -> Result:
     return run(checkout, "sh", "-c", "CI_PID=$$ exec bash .ci/run", TMPDIR=str(checkout / "tmp"), **variables)
 
 
-@pytest.mark.parametrize("fail", ["", TEST_SUITES, INTEGRATION_AND_FRESH, "setup", "remove", "clean"])
+@pytest.mark.parametrize("fail", ["", TEST_SUITES, INTEGRATION_SUITES, "fresh", "setup", "remove", "clean"])
 def test_ci_always_cleans_up_and_ends_with_the_number_of_passed_tests(checkout: Path, fail: str) -> None:
-    """.ci/run makes the stages `setup`, `test`, `integration-and-fresh` and `clean`. Each case fails at most one."""
+    """.ci/run makes the stages `setup`, `test`, `integration`, `fresh` and `clean`. Each case fails at most one."""
     status, calls, output = run_ci(checkout, FAIL=fail)
     should_pass = fail == ""
     assert (status == 0) is should_pass, output
@@ -326,7 +321,9 @@ def test_ci_always_cleans_up_and_ends_with_the_number_of_passed_tests(checkout: 
         assert tox_environments == []
         assert output.splitlines()[-1] == "0 passed, 0 failed"
     else:
-        assert tox_environments == [TEST_SUITES, INTEGRATION_AND_FRESH], "a failed stage must not skip the next one"
+        assert tox_environments == [TEST_SUITES, INTEGRATION_SUITES, "fresh"], (
+            "a failed stage must not skip the next one"
+        )
         assert output.splitlines()[-1] == f"{len(REQUIRED_SUITES)} passed, 0 failed"
     # .ci/run works in a clone below $TMPDIR. It keeps the clone only if the cleanup failed and must be repeated.
     is_clone_left = any((checkout / "tmp").iterdir())
@@ -337,27 +334,26 @@ def test_ci_runs_in_a_path_with_a_space_and_reports_durations(checkout: Path) ->
     status, _, output = run_ci(checkout, after_tox="pwd -P > reports/where")
     assert status == 0
     assert " " in Path((checkout / "reports" / "where").read_text(encoding="utf-8")).name
-    stages = re.findall(r"^make (\S+): \d+ s, ok$", output, re.MULTILINE)
-    assert stages == ["setup", "test", "integration-and-fresh", "clean"]
+    stages = re.findall(r"^make (\w+): \d+ s, ok$", output, re.MULTILINE)
+    assert stages == ["setup", "test", "integration", "fresh", "clean"]
     assert "suite lab (9000 s): 1 passed, 0 failed" in output
 
 
 def test_ci_fails_when_a_suite_ran_nothing(checkout: Path) -> None:
     status, _, output = run_ci(checkout, after_tox="rm reports/junit/lab.xml")
-    assert status == 2  # from `make integration-and-fresh`
+    assert status == 2  # from `make integration`
     assert output.splitlines()[-2:] == ["suite lab ran no test", f"{len(REQUIRED_SUITES) - 1} passed, 0 failed"]
 
 
 def test_ci_ends_a_stage_that_hangs(checkout: Path) -> None:
-    hang = f'[ "$env" != {INTEGRATION_AND_FRESH} ] || exec sleep 600'
-    status, calls, output = run_ci(checkout, after_tox=hang, CI_STAGE_TIMEOUT="5s")
+    status, calls, output = run_ci(checkout, after_tox='[ "$env" != fresh ] || exec sleep 600', CI_STAGE_TIMEOUT="5s")
     assert status == 124  # the exit status of `timeout`
     assert calls[-2:] == CLEANUP_CALLS
-    assert re.search(r"^make integration-and-fresh: \d+ s, FAILED: timed out after 5s", output, re.MULTILINE)
+    assert re.search(r"^make fresh: \d+ s, FAILED: timed out after 5s", output, re.MULTILINE)
 
 
 def test_cancelled_ci_ends_its_stage_and_cleans(checkout: Path) -> None:
     status, calls, output = run_ci(checkout, after_tox='kill -TERM "$CI_PID"; exec sleep 600')
     assert status == 143  # ended by SIGTERM
     assert calls[-2:] == CLEANUP_CALLS
-    assert "== make integration" not in output
+    assert "== make fresh" not in output

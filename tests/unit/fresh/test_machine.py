@@ -21,7 +21,6 @@ def test_start_command_shares_nothing_with_this_host() -> None:
         *("docker", "--host", DEFAULT_SOCKET, "run", "--detach", "--init", "--label", machine.LABEL),
         *("--mount", f"type=volume,destination=/var/lib/docker,volume-label={machine.LABEL}"),
         *PRIVILEGE_OPTIONS,
-        "--cpu-shares=4096",
         *("image:1", "sh", "-c", machine.BOOT),
     ]
 
