@@ -452,6 +452,11 @@ def test_a_dump_counts_only_for_its_engine(init, nightly, saved, left_out):
         ({"deploy": {"replicas": 0}}, True, "no schedule"),
         (OFFEN | {"environment": ["BACKUP_CRON_EXPRESSION=0 0 5 31 2 ?"]}, False, "no schedule"),
         (OFFEN | {"environment": ["BACKUP_CRON_EXPRESSION=30 2 * * *"]}, False, ""),
+        (RESTIC | {"environment": []}, False, "no schedule"),
+        (RESTIC | {"environment": ["BACKUP_CRON="]}, False, "no schedule"),
+        (RESTIC | {"environment": ["BACKUP_CRON=@daily"]}, False, ""),
+        (RESTIC | {"environment": ["PRUNE_CRON=@daily"]}, False, ""),
+        (RESTIC | {"environment": [], "deploy": CRON_JOB}, True, ""),
     ],
 )
 def test_a_schedule_that_never_runs_is_named(init, settings, has_scheduler, warning):
