@@ -37,6 +37,9 @@ class Lab:
         self.status, self.holds_programs = replace(answer, has_worked=answer.is_working), command.hold_programs
         return answer
 
+    def opened_at(self, _machine):
+        return 0
+
     def read_files(self):
         self.sleep(1)
         return {}
@@ -104,15 +107,17 @@ def test_a_reading_that_delays_the_recovery_is_not_counted(lab, is_working, seco
 
 
 def test_a_stop_during_a_reading_is_read_before_the_next_task_starts(lab, monkeypatch):
+    place = "app_data", "manager1"
+
     def read_files_and_stop():
-        manifests = {"running": lab.status.running}
+        manifests = {place: lab.status.running}
         lab.status = replace(lab.status, running=[])
         return manifests
 
     successor = replace(WEB, id="successor")
     monkeypatch.setattr(lab, "read_files", read_files_and_stop)
     lab.report(running=[WEB], held=[successor])
-    readings = [(each.manifests["running"], each.period.stopped_services) for each in lab.watch.record().readings[1:]]
+    readings = [(each.manifests[place], each.period.stopped_services) for each in lab.watch.record().readings[1:]]
     assert readings == [([WEB], set()), ([], {"web"})]
     assert lab.status.running == [successor]
 
