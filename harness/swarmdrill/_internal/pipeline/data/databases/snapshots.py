@@ -37,7 +37,7 @@ class Snapshot:
         return self.tables[table].digest if self.count(table) else ""
 
     def has_same_contents(self, other: "Snapshot") -> bool:
-        """Whether both have the same rows, writes and names of objects. A quick reading lacks some objects."""
+        """Whether both have the same rows, writes and object names. Only the objects that the catalogs list count."""
         has_same_rows = all(self.digest(each) == other.digest(each) for each in {*self.tables, *other.tables})
         has_same_objects = self.reading.definitions.keys() == other.reading.definitions.keys()
         return has_same_rows and has_same_objects and self.reading.writes == other.reading.writes
