@@ -33,6 +33,9 @@ def main() -> int:
     build_images()
 
     def is_right(case: DatabaseCase) -> bool:
+        if why := case.lacking():
+            print(f"- {case.name} is not drilled: {why}", flush=True)
+            return not options.names
         problem = drill(case).problem
         if options.fixtures and not problem:
             save_fixture(case.name, RECORDINGS)

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from nightly.sabotage.cases import Case
+from swarmdrill._internal.lab.machines.capabilities import SERVICE_VIPS
 
 HERE = Path(__file__).parent
 
@@ -63,6 +64,7 @@ def cases() -> dict[str, DatabaseCase]:
     found = {}
     for path in sorted(HERE.glob("*.toml")):
         for name, each in tomllib.loads(path.read_text(encoding="utf-8")).items():
-            options = ("--publish-as-host", *each.get("options", ()))
+            substitutes = () if SERVICE_VIPS in each.get("needs", ()) else ("--publish-as-host",)
+            options = (*substitutes, *each.get("options", ()))
             found[name] = DatabaseCase(name, **{"of": name, "disaster": "", **each, "options": options})
     return found

@@ -15,7 +15,8 @@ from swarmdrill._internal.judge import objects, observation
 from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.expectations import check_expected_data, check_expected_services
 from swarmdrill._internal.judge.images import check_registry
-from swarmdrill._internal.judge.observation import OWN_PREFIX, PROBE_SERVICE, Baseline, Member, NetworkPath, Observation
+from swarmdrill._internal.judge.network_paths import compare_paths
+from swarmdrill._internal.judge.observation import PROBE_SERVICE, Baseline, Member, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import LOAD_BALANCING, NotChecked
 from swarmdrill._internal.judge.services import SETTLE_SECONDS, compare_service
@@ -196,45 +197,7 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
     if now.paths is None or baseline.seen.paths is None:
         yield now.report_unread(message("Overlay traffic"), "paths")
         return
-    broken = defaultdict[str, list[NetworkPath]](list)  # by network: failing paths that worked in the baseline
-    unproven = defaultdict[str, list[NetworkPath]](list)  # by network: failing paths that may never have worked
-    for path in now.paths:
-        if not path.works:
-            paths_by_network = broken if _worked_in_baseline(path, baseline) else unproven
-            paths_by_network[path.network].append(path)
-    for network, paths in unproven.items():
-        why = message("These paths were not confirmed to work in the baseline: {paths:;}", paths=_describe_paths(paths))
-        yield NotChecked(f"network/{network}", why)
-    # Report swarmdrill's own networks only if none of the user's is broken.
-    user_networks = [name for name in broken if not name.startswith(OWN_PREFIX)]
-    for network in user_networks or broken:
-        lines = _describe_paths(broken[network])
-        text = message("Traffic fails on network {network}: {paths:;}", network=network, paths=lines)
-        yield Reason(Cause.NETWORK_BROKEN, text, evidence=lines, subject=network)
-
-
-def _worked_in_baseline(path: NetworkPath, baseline: Baseline) -> bool:
-    """Return whether the path worked in the baseline.
-
-    Tasks move, so the path may be new. It is then judged by the old paths of its network and kind (such as ping). All
-    those of the same locality (within a node, or between nodes) must have worked, and all those to the same service.
-    """
-    similar = [old for old in baseline.seen.paths or () if old.network == path.network and old.kind == path.kind]
-    to_same_service = [old for old in similar if old.service == path.service]
-    source, target = baseline.old_name(path.source), baseline.old_name(path.target)
-    identical = [old for old in to_same_service if old.source == source and old.target == target]
-    if identical:
-        return all(old.works for old in identical)
-    is_local = path.source == path.target  # traffic within a node proves nothing about traffic between nodes
-    same_locality = [old for old in similar if (old.source == old.target) == is_local]
-    return bool(same_locality) and all(old.works for old in (*same_locality, *to_same_service))
-
-
-def _describe_paths(paths: Sequence[NetworkPath]) -> tuple[str, ...]:
-    kinds_by_route = defaultdict[str, set[str]](set)
-    for path in paths:
-        kinds_by_route[f"{path.source} -> {path.target}"].add(path.kind)
-    return tuple(f"{route} ({', '.join(sorted(kinds))})" for route, kinds in sorted(kinds_by_route.items()))
+    yield from compare_paths(baseline, now.paths)
 
 
 def check_usable(_: Baseline, now: Observation) -> Findings:

@@ -110,6 +110,7 @@ class NetworkPath:
     target: str
     service: str
     works: bool
+    published_port: int = 0  # of an ingress path; earlier versions did not record it
 
 
 @dataclass(frozen=True)

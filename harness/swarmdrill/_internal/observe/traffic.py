@@ -10,11 +10,12 @@ from typing import NamedTuple
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.judge.observation import NetworkPath
+from swarmdrill._internal.judge.observation import OWN_PREFIX, NetworkPath
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.health import DISCARD_PORT
+from swarmdrill._internal.observe.listening_ports import read_listening_ports
 from swarmdrill._internal.observe.tasks import Container
 
 _REPLY_SECONDS = 1
@@ -36,6 +37,7 @@ def send_traffic(
     `networks` has the overlay networks' names by id. `vip_services` are the services whose load balancers to test.
     """
     program = shlex.quote((files("swarmdrill._internal.observe") / "send-traffic").read_text(encoding="utf-8"))
+    containers = _add_listening_ports(cluster, containers, vip_services)
 
     def send(machine: Machine) -> list[NetworkPath]:
         plan = [*_overlay_paths(machine.name, containers, networks, vip_services)]
@@ -51,6 +53,20 @@ def send_traffic(
         return [replace(planned.path, works=works) for planned, works in zip(plan, results, strict=True)]
 
     return tuple(path for paths in cluster.on_each(send, cluster.machines).values() for path in paths)
+
+
+def _add_listening_ports(
+    cluster: Cluster, containers: Sequence[Container], vip_services: Sequence[Document]
+) -> list[Container]:
+    """Give each service that has a VIP but declares no port the lowest port on which all its tasks listen."""
+    found = {}
+    for service in (each for each in vip_services if each["Endpoint"].get("VirtualIPs")):
+        name = service["Spec"]["Name"]
+        tasks = [each for each in containers if each.service == name]
+        if tasks and not name.startswith(OWN_PREFIX) and not _ports_to_test(service, tasks):
+            ports = (read_listening_ports(cluster.machine(each.machine), each.pid) for each in tasks)
+            found[name] = tuple(sorted(set.intersection(*ports))[:1])
+    return [replace(each, ports=found.get(each.service, each.ports)) for each in containers]
 
 
 def _overlay_paths(
@@ -99,5 +115,13 @@ def _ingress_paths(
             if port.get("PublishMode") == "ingress":
                 name = f"{service['Spec']['Name']}:{port['TargetPort']}"
                 for target in cluster.machines:
-                    path = NetworkPath("ingress", "ingress", source_machine, target.name, name, works=False)
+                    path = NetworkPath(
+                        "ingress",
+                        "ingress",
+                        source_machine,
+                        target.name,
+                        name,
+                        works=False,
+                        published_port=port["PublishedPort"],
+                    )
                     yield _PlannedPath(path, _HOST_NAMESPACE_PID, target.address, port["PublishedPort"])

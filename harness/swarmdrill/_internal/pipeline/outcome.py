@@ -212,6 +212,7 @@ class DrillOutcome:
     substitutions: Sequence[RedactedText] = ()  # those that only the running lab showed to be necessary
     has_unmet_need: bool = False  # `bad_request` is about an image or a terminal that a step lacks
     empty_stores: Sequence[RedactedText] = ()
+    load_balancers: Sequence[RedactedText] = ()  # the VIPs and ingress ports that worked after the restore
     course: DrillCourse | None = None
 
 

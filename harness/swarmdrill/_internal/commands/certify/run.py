@@ -20,6 +20,7 @@ from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth, fin
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.database_results import list_accepted_copies, list_ignored, summarize_databases
+from swarmdrill._internal.judge.network_paths import list_working_load_balancers
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS, downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import (
     Cause,
@@ -381,6 +382,8 @@ def _build_outcome(
         findings = add_advice(findings, checkpoints, runs, commands, disaster.value)
     evidence = EvidenceCollector(context, read_engine_logs(context.cluster), engine_activity)
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
+    is_restored = bool(checkpoints) and checkpoints[-1].baseline.data.restore_has_begun
+    restored_paths = checkpoints[-1].observation.paths if is_restored else None
     return DrillOutcome(
         disaster=disaster,
         verdict=derive_verdict(findings, doubts),
@@ -420,6 +423,7 @@ def _build_outcome(
         databases=tuple(summarize_databases(checkpoints)),
         course=journal.course,
         empty_stores=tuple(list_empty_stores(checkpoints)),
+        load_balancers=tuple(list_working_load_balancers(restored_paths or ())),
         step_errors=collect_step_errors(context.step_runner.runs, findings),
         substitutions=context.substitutions,
         never_ran=tuple(deployment.services_that_never_ran),

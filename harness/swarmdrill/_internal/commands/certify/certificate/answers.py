@@ -75,7 +75,7 @@ def failure_rows(failures: Iterable[Finding[StoredReason]]) -> Iterator[Row]:
 
 
 def describe_restored_data(results: Sequence[DisasterResult]) -> Iterator[Message]:
-    """Yield each database at its oldest recovery point, and then the stores that came back whole."""
+    """Yield each database at its oldest recovery point, the stores that came back whole, and the load balancers."""
     databases = (each for result in results for each in result.databases if _has_data_back(each))
     newest_first = sorted(databases, key=lambda each: each.recovery_point or 0)
     oldest = {(each.name, each.machine): each for each in newest_first}
@@ -84,6 +84,9 @@ def describe_restored_data(results: Sequence[DisasterResult]) -> Iterator[Messag
     restored = {f"{row.kind} {row.name}" for row in rows if row.status is Coverage.RESTORED}
     doubtful = {f"{row.kind} {row.name}" for row in rows if row.status in (Coverage.LOST, Coverage.NOT_CHECKED)}
     if names := sorted(restored - doubtful):
+        yield message("{each:,}", each=names)
+    balancers = {name for result in results for name in result.load_balancers}
+    if names := sorted(name for name in balancers if all(name in each.load_balancers for each in results)):
         yield message("{each:,}", each=names)
 
 

@@ -116,6 +116,8 @@ class DisasterResult:
     """The volumes and bind mounts of which no row or file came back in that trial."""
     course: outcome.DrillCourse | None = None
     """The times behind that trial's timeline; null if it did not reach the restore."""
+    load_balancers: Sequence[Text] = ()
+    """The service VIPs and ingress ports that carried traffic after that trial's restore."""
 
     @property
     def pass_rate_interval(self) -> tuple[float, float]:
@@ -297,6 +299,7 @@ def _summarize_trials(
         databases=worst_trial.databases,
         course=worst_trial.course,
         empty_stores=worst_trial.empty_stores,
+        load_balancers=worst_trial.load_balancers,
         step_errors=worst_trial.step_errors,
         transcript=worst_trial.transcript,
         never_ran=tuple(dict.fromkeys(name for each in completed for name in each.never_ran)),
