@@ -17,6 +17,7 @@ from typing import TypeVar
 from swarmdrill._internal.backup.inspector import identity
 from swarmdrill._internal.backup.layout import WAL
 from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message, summarize_error
 from swarmdrill._internal.judge.data_model import DataState
@@ -249,15 +250,16 @@ class Observer:
         with trace.hiding_command_output(), trace.polling():
             result = replace(basics, raft=self._read_section("raft", partial(self._compare_logs, basics)))
             if self.probe_service:
+                with in_background(partial(self._add_objects, result, leader)) as with_objects:
+                    tested = self._test_workload(result, self.probe_service)
+                    data = self._read_section("data", partial(self.read_data, tested))
                 result = replace(
-                    result,
-                    state=self._read_section("state", lambda: read_user_objects(leader).without(self.ignored_fields)),
-                    marks=self._read_section("marks", partial(_list_marker_configs, leader)),
-                    unrestored=self._read_section("unrestored", self.read_unrestored_managers) or {},
-                    registry=self._read_section("registry", self.read_registry) if self.read_registry else {},
+                    with_objects.result(),
+                    contents=tested.contents,
+                    discovery=tested.discovery,
+                    paths=tested.paths,
+                    data=data,
                 )
-                result = self._test_workload(result, self.probe_service)
-                result = replace(result, data=self._read_section("data", partial(self.read_data, result)))
             if basics.scheduling:  # its task may have run meanwhile
                 result = self._test_scheduling(result)
         return replace(result, unread=dict(self._read_errors))
@@ -284,6 +286,15 @@ class Observer:
         except (ConditionNotMet, LabBroken) as problem:
             self._read_errors[section] = summarize_error(problem)
             return None
+
+    def _add_objects(self, observation: Observation, leader: Machine) -> Observation:
+        return replace(
+            observation,
+            state=self._read_section("state", lambda: read_user_objects(leader).without(self.ignored_fields)),
+            marks=self._read_section("marks", partial(_list_marker_configs, leader)),
+            unrestored=self._read_section("unrestored", self.read_unrestored_managers) or {},
+            registry=self._read_section("registry", self.read_registry) if self.read_registry else {},
+        )
 
     def _read_membership(self) -> Observation:
         """Return an observation with only the machines' reports, the leader and its list of nodes."""

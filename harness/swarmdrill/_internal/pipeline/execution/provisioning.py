@@ -3,9 +3,11 @@
 import os
 import shlex
 from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
 from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm import clock
@@ -56,24 +58,17 @@ def provision(
     spec = drill.drill  # the parsed contents of drill.yaml; the LoadedDrill adds the file's location
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
         carried_files = pack_files([(drill.resolve_path(each), carried_path(each)) for each in spec.carry])
-
-        def prepare(machine: Machine) -> None:
-            install_units(machine)  # systemd units
-            if roles.cluster.hypervisor.is_available:  # the lab runs on VMs
-                # A VM's clock stood still while it was a snapshot. Set it before the watcher scripts log any times.
-                clock.sync_with_host(machine)
-            unpack_files(machine, carried_files, steps.PROCEDURE_DIRECTORY)
-            network.configure_name_resolution(roles.cluster.lab, machine)
-            if machine != roles.client:
-                for watcher in WATCHERS:  # scripts that run in the background on every swarm node
-                    start_watcher(machine, watcher)
-
-        roles.cluster.on_each(prepare, machines)
-        _write_etc_hosts(roles)
-        _configure_client(roles)
         is_first_call = roles.client in machines
         nodes = [each for each in machines if each != roles.client]
         registry = servers.registry_of(spec, roles.client)
+        # In the first call, one node pushes the images to the lab's registry. Nodes must then pull them from there.
+        pushing_node = nodes[0] if is_first_call else None
+        with in_background(partial(_set_up_machines, roles, machines, carried_files)) as set_up:
+            if load_images:
+                prerequisites.load_images_and_volumes(
+                    drill, stacks or {}, roles.cluster, nodes, pushing_node, loaded_images
+                )
+        set_up.result()
         if spec.lab.packages:
             # If the client hosts a registry, it needs the backup tools too.
             prerequisites.install_packages(spec.lab.packages, roles.cluster, machines if registry else nodes)
@@ -81,20 +76,31 @@ def provision(
         if is_first_call and spec.client.packages and not spec.client_image_packages:
             prerequisites.install_packages(spec.client.packages, roles.cluster, [roles.client])
         servers.provide_servers(spec, roles, machines)
-        if load_images:
-            # In the first call, one node pushes the images to the lab's registry. Nodes must then pull them from there.
-            pushing_node = nodes[0] if is_first_call else None
-            prerequisites.load_images_and_volumes(
-                drill, stacks or {}, roles.cluster, nodes, pushing_node, loaded_images
-            )
-            if registry:
-                if pushing_node:
-                    registry.push(pushing_node)
-                roles.cluster.on_each(registry.remove_images_from, nodes)
+        if load_images and registry:
+            if pushing_node:
+                registry.push(pushing_node)
+            roles.cluster.on_each(registry.remove_images_from, nodes)
         on_lab_ready()
         prerequisites.create_binds(drill, stacks or {}, roles.cluster, nodes, excluded_paths)
         runner = steps.StepRunner(servers.step_variables(spec))
         steps.require_steps_succeeded(runner.run("provision", spec.provision, roles, only_machines=machines))
+
+
+def _set_up_machines(roles: MachineRoles, machines: Sequence[Machine], carried_files: str) -> None:
+    def set_up(machine: Machine) -> None:
+        install_units(machine)  # systemd units
+        if roles.cluster.hypervisor.is_available:  # the lab runs on VMs
+            # A VM's clock stood still while it was a snapshot. Set it before the watcher scripts log any times.
+            clock.sync_with_host(machine)
+        unpack_files(machine, carried_files, steps.PROCEDURE_DIRECTORY)
+        network.configure_name_resolution(roles.cluster.lab, machine)
+        if machine != roles.client:
+            for watcher in WATCHERS:  # scripts that run in the background on every swarm node
+                start_watcher(machine, watcher)
+
+    roles.cluster.on_each(set_up, machines)
+    _write_etc_hosts(roles)
+    _configure_client(roles)
 
 
 def carried_path(entry: str) -> str:
