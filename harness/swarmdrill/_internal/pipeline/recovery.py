@@ -133,7 +133,8 @@ def wait_until_deployed(
 
     def pause_after(services: Collection[Service]) -> float:
         if any(len(each.running) < each.wanted for each in services):
-            return 1  # seeing a start late costs no time, because a task's age comes from its container
+            # Seeing a start late costs no time, because a task's age comes from its container.
+            return observer.cluster.lab.plan().pace
         return min(seconds_until_stable(services, STABLE_SECONDS), 2 * STABILITY_POLL_SECONDS)
 
     seconds = RECOVERY_SECONDS + STABLE_SECONDS + stable_for
