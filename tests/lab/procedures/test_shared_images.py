@@ -13,7 +13,7 @@ import pytest
 from product.checkout import PROVIDER
 from swarmdrill._internal.pipeline.execution.images.sharing import MIN_SAVED_BYTES
 
-pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
+pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
 HOSTED_IMAGE = "registry.lab.test/web:1"
 CAP_CHOWN = struct.pack("<5I", 0x02000001, 1, 0, 0, 0).decode()  # struct vfs_cap_data
 CHECK_FILES = """set -eux
