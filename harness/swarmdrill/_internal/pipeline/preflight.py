@@ -71,6 +71,7 @@ def check_drill(
     *,
     host_mode_ports: bool,
     use_stand_ins: bool = False,
+    causes_disasters: bool = True,
 ) -> Preflight:
     """Load the stacks, adapt them to the lab and check them. Nothing is started, pulled or written.
 
@@ -122,7 +123,8 @@ def check_drill(
         declared = DeclaredData(drill, result.stacks)
         result.problems += [*declared.problems(), *find_service_step_errors(declared)]
         result.problems += redirection.find_redirect_errors(drill, result.stacks)
-        result.warnings += [*declared.warnings(), *find_uncovered(declared, lab.image_sources).warnings()]
+        result.warnings += declared.warnings(causes_disasters=causes_disasters)
+        result.warnings += find_uncovered(declared, lab.image_sources).warnings()
         why_no_mesh = "" if has_vips or host_mode_ports else why_no_vips
         result.problems += probe_counts.find_probe_errors(drill, result.stacks, no_mesh_reason=why_no_mesh)
     if unsupported := network.why_isolation_unsupported(spec.lab, provider):

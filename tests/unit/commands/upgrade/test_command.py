@@ -259,3 +259,17 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
     assert printed_shortest_plan == ("no-go" in verdicts)
     directories = rehearsals.reports_directories
     assert len(set(directories)) == len(directories), "each trial has its own reports directory"
+
+
+def test_plan_does_not_ask_for_a_disaster_that_an_upgrade_would_not_run(capsys, tmp_path):
+    web = {"image": "nginx", "volumes": ["files:/files"], "ports": [{"target": 80, "published": 80, "mode": "host"}]}
+    (tmp_path / "compose.yaml").write_text(json.dumps({"services": {"web": web}, "volumes": {"files": {}}}))
+    drill = {"version": 1, "stack": "compose.yaml", "backup": [{"run": "save"}], "restore": [{"run": "load"}]}
+    drill |= {"data": {"volumes": ["files"]}, "probes": [{"http": "http://{node}/"}]}
+    file = tmp_path / "drill.yaml"
+    file.write_text(json.dumps(drill))
+
+    main.main(["certify", str(file), "--check"])
+    assert "Add volumes-lost" in "".join(capsys.readouterr())
+    assert main.main([*UPGRADE, f"--drill={file}", "--plan"]) == ExitStatus.GOOD
+    assert "Add volumes-lost" not in "".join(capsys.readouterr())

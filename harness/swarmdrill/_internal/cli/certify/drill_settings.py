@@ -67,8 +67,9 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
 
 
 def prepare_stacks(drill: LoadedDrill, settings: Settings, *, publish_as_host: bool) -> Mapping[str, ComposeFile]:
-    """Return the stacks as the lab deploys them, and print warnings. Raises UsageProblem with every problem."""
-    preflight = check_drill(drill, settings, process_environment(), host_mode_ports=publish_as_host)
+    """Return the stacks as an upgrade deploys them, and print warnings. Raises UsageProblem with every problem."""
+    environment = process_environment()
+    preflight = check_drill(drill, settings, environment, host_mode_ports=publish_as_host, causes_disasters=False)
     output.print_warnings(preflight.warnings)
     preflight.raise_if_problems()
     return preflight.stacks

@@ -193,10 +193,10 @@ class DeclaredData:
             text = message("volumes-lost needs a local volume, or a bind mount listed under data.")
             yield self.drill.file.error_at(("disasters", drill.disasters.index(Disaster.VOLUMES_LOST)), text).message
 
-    def warnings(self) -> Iterator[Message]:
+    def warnings(self, *, causes_disasters: bool = True) -> Iterator[Message]:
         """Yield the reasons why the drill could pass without having restored any data."""
-        disasters = set(self.drill.drill.disaster_names)
-        if self.lists_data and disasters <= _DISASTERS_THAT_SPARE_VOLUMES:
+        disasters = set(self.drill.drill.disaster_names if causes_disasters else ())
+        if self.lists_data and causes_disasters and disasters <= _DISASTERS_THAT_SPARE_VOLUMES:
             yield message("No disaster in this drill destroys a volume. Add volumes-lost or everything-lost.")
         if not self.lists_data and Disaster.VOLUMES_LOST in disasters:
             yield message("A lost volume fails the drill only if data.volumes lists it.")
