@@ -22,7 +22,7 @@ def test_small_drill_gets_its_verdict(name):
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("name", [name for name in cases() if name not in QUICK_CASES])
+@pytest.mark.parametrize("name", [name for name, case in cases().items() if name not in QUICK_CASES and not case.needs])
 def test_database_case_gets_its_verdict(name):
     build_images()
     assert not drill(cases()[name]).problem

@@ -3,7 +3,7 @@ services:
   db:
     image: cases/pg:1
     volumes: ["pgdata:/var/lib/postgresql/data"]
-    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1], interval: 10s, start_period: 10m}
+    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1], interval: 20s, start_period: 10m}
     deploy: {placement: {constraints: [node.role == worker]}}
   web:
     image: cases/pg:1
