@@ -95,7 +95,8 @@ class TrackedDatabase:
         return self.writer if self.writer and not self.writer.is_stopped else None
 
     def start_writer(self, cluster: Cluster, task: RunningContainer) -> None:
-        request = WriteRequest(self.found.target(task.id, self.first.choices), task.service, self.source, task.slot, 0)
+        target, is_emulated = self.found.target(task.id, self.first.choices), cluster.lab.plan().pace > 1
+        request = WriteRequest(target, task.service, self.source, task.slot, 0, is_emulated=is_emulated)
         self.writer = Writer(cluster.machine(task.machine), request)
 
     def collect_writes(self, cluster: Cluster, *, stop: bool = False) -> bool:

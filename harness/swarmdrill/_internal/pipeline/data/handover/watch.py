@@ -207,7 +207,10 @@ def watching_restore(reader: DataReader, machines: Sequence[Machine], *, sees_st
     """Watch during the block. `sees_steps` is False for a procedure class, whose commands look like swarmdrill's."""
     scaled, scanner = reader.cluster.clock.seconds, reader.scanner
     paths = [each.path for each in scanner.stores if each.path]
-    request = GateRequest([*scanner.services], paths, OWN_PREFIX, scaled(_HOLD_SECONDS), scaled(_BUSY_HOLD_SECONDS))
+    pace = reader.cluster.lab.plan().pace
+    request = GateRequest(
+        [*scanner.services], paths, OWN_PREFIX, scaled(_HOLD_SECONDS), scaled(_BUSY_HOLD_SECONDS), pace
+    )
     finished = threading.Event()
     with closing(Gates(machines, request)) as gates:
         watch = RestoreWatch(reader, gates, sees_steps=sees_steps)
@@ -215,7 +218,7 @@ def watching_restore(reader: DataReader, machines: Sequence[Machine], *, sees_st
 
         def follow() -> None:
             with closing(gates):  # after an error, nothing may stay held
-                while len(gates.unwatched) < len(machines) and not finished.wait(_POLL_SECONDS):
+                while len(gates.unwatched) < len(machines) and not finished.wait(_POLL_SECONDS * pace):
                     watch.poll()
 
         with in_background(follow) as following:

@@ -42,7 +42,7 @@ def serve(request: GateRequest) -> None:
     commands = connection.makefile("rb")
     gate = _Gate(request)
     while True:
-        ready, _, _ = select.select([connection.fileno(), gate.events.fileno()], [], [], _TICK_SECONDS)
+        ready, _, _ = select.select([connection.fileno(), gate.events.fileno()], [], [], _TICK_SECONDS * request.pace)
         gate.handle_events()
         if connection.fileno() in ready:
             if not (line := commands.readline()):
@@ -78,7 +78,7 @@ class _Gate:
             self.events.subscribe_to_mount(str(existing), linux.CLOSE_WRITE)  # containers have mounts of their own
 
     def handle_events(self) -> None:
-        if time.monotonic() - self._searched_at >= _TICK_SECONDS:
+        if time.monotonic() - self._searched_at >= _TICK_SECONDS * self._request.pace:
             self._find_new_containers()
             self.events.subscribe(_LOADER_CACHE, linux.BEFORE_OPEN)  # again, since ldconfig replaces it
         for event in self.events.take():
@@ -149,7 +149,7 @@ class _Gate:
             with suppress(OSError, ValueError):
                 container = Container(self._records[identifier])
             is_pending = container and not container.active and container.started_at == before.started_at
-            if not is_pending or time.monotonic() - released_at > _START_SECONDS:
+            if not is_pending or time.monotonic() - released_at > _START_SECONDS * self._request.pace:
                 del self._starting[identifier]
                 self._running[identifier] = container or before
         for container in [each for each in self._running.values() if not each.active]:

@@ -14,6 +14,7 @@ class GateRequest:
     own_prefix: str  # of swarmdrill's services
     hold_seconds: float  # the longest delay of a task or a program
     busy_hold_seconds: float  # the same, while a program of the restore goes on working
+    pace: float = 1  # above 1 on an emulated machine, where polls are costly and containers start slowly
 
 
 @dataclass

@@ -177,6 +177,7 @@ class WriteRequest:
     slot: str
     first: int  # the first number. None is ever used twice, even if its answer was lost.
     create: bool = True  # create the tables at the start, if they are missing. A reconnection never does.
+    is_emulated: bool = False
 
 
 @dataclass

@@ -14,6 +14,7 @@ from .errors import DatabaseError, Unavailable
 from .protocol import WriteEvent, WriteRequest
 
 _INTERVAL_SECONDS = 0.05
+_EMULATED_INTERVAL_SECONDS = 1.0  # the usual rate would leave an emulated machine no time for health checks
 _RECONNECT_SECONDS = 0.25
 _START_SECONDS = 20.0
 
@@ -35,6 +36,7 @@ def _find_task(request: WriteRequest) -> Container:
 def write(request: WriteRequest, report: Callable[[WriteEvent], None]) -> None:
     """Write until the process is told to end. Return only if the first write is impossible."""
     target, number = request.target, request.first
+    interval = _EMULATED_INTERVAL_SECONDS if request.is_emulated else _INTERVAL_SECONDS
     started = False
     deadline = time.monotonic() + _START_SECONDS
     while True:
@@ -50,10 +52,10 @@ def write(request: WriteRequest, report: Callable[[WriteEvent], None]) -> None:
                         time.sleep(_INTERVAL_SECONDS)
                     report(WriteEvent(number - 1, time.time()))
                     started = True
-                    time.sleep(_INTERVAL_SECONDS)
+                    time.sleep(interval)
         except (DatabaseError, OSError) as error:
             may_pass = isinstance(error, (Unavailable, OSError)) and time.monotonic() < deadline
             if not started and not may_pass:
                 report(WriteEvent(refused=str(error)))
                 return
-        time.sleep(_RECONNECT_SECONDS)
+        time.sleep(max(interval, _RECONNECT_SECONDS))
