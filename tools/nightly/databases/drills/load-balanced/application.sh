@@ -2,10 +2,9 @@
 # Serves a page, and keeps inserting, updating and deleting orders through the database's VIP.
 echo shop > /tmp/index.html
 httpd -p 8000 -h /tmp
-while sleep 2; do
-    while sleep 2; do
-        echo "insert into orders (state) values ('new');
-            update orders set state = 'paid' where id = (select min(id) + 500 from orders);
-            delete from orders where id = (select min(id) from orders);"
-    done | psql --quiet 'host=db connect_timeout=5 tcp_user_timeout=10000'
+while :; do
+    timeout 60 redis-cli -h db -r 10 -i 3 eval "local n = redis.call('incr', 'count')
+        redis.call('set', 'order:' .. 2000 + n, 'new')
+        redis.call('set', 'order:' .. 1000 + n, 'paid')
+        redis.call('del', 'order:' .. n)" 0 > /dev/null || sleep 5
 done

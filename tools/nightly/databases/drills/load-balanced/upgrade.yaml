@@ -10,23 +10,17 @@ data:
   databases: [db]
   seed:
     - service: db
-      run: |
-        psql -c "create table orders (id serial primary key, state text);
-          insert into orders (state) select 'new' from generate_series(1, 5000)"
+      run: redis-cli eval "for n = 1, 2000 do redis.call('set', 'order:' .. n, 'new') end" 0
 backup:
-  - run: mkdir -p /srv/backup && docker exec $(docker ps -qf name=app_db) pg_dump --clean --if-exists > /srv/backup/db.sql
-    on: worker1
+  - {run: redis-cli save, service: db}
+  - {run: install -D /var/lib/docker/volumes/app_data/_data/dump.rdb /srv/backup/dump.rdb, on: worker1}
 keep: [/srv/backup]
 restore:
-  - name: deploy the stack without the application
+  - name: put the snapshot back
     run: |
-      echo '{version: "3.8", services: {web: {deploy: {replicas: 0}}}}' > stopped.yaml
-      docker stack deploy --resolve-image=never -c compose.yaml -c stopped.yaml app
-  - name: load the dump
-    run: |
-      until db=$(docker ps -qf name=app_db -f health=healthy) && [ -n "$db" ]; do sleep 1; done
-      docker exec -i $db psql -q -v ON_ERROR_STOP=1 < /srv/backup/db.sql
+      while [ -n "$(docker ps -qf name=app_db)" ]; do sleep 3; done
+      cp /srv/backup/dump.rdb /var/lib/docker/volumes/app_data/_data
     on: worker1
-  - run: docker service update --quiet --replicas=1 app_web
+  - run: docker stack deploy --resolve-image=never -c compose.yaml app
 judge: {ids: any}
 probes: [{http: "http://{node}:8080/", contains: shop}]
