@@ -24,6 +24,7 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILI
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import servers
 from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
+from swarmdrill._internal.pipeline.stacks.undone_substitutions import require_substitutions_kept
 
 # A network path that still fails after this long is recorded as not working in the baseline.
 _PATH_WAIT_SECONDS = 15
@@ -189,7 +190,7 @@ def check_recovery(
 
     `reported_keys` identifies failures that are already reported. The wait does not expect them to go away.
     `conclusive_keys` identifies those that have already lasted long enough.
-    Raises LabBroken if nothing failed but a check lacks data.
+    Raises LabBroken if nothing failed but a check lacks data, or if the lab's substitutions were undone.
     """
     if checks == judge_checks.ALL_CHECKS:
         # The drill file's `judge.stable_for` can lengthen the time that tasks must stay up. Extend the timeout too.
@@ -210,6 +211,8 @@ def check_recovery(
     if baseline.data.restore_has_begun:
         context.request.private_names.extend(context.data_tracker.name_differences(checkpoint))
     result = checkpoint.assess()
+    if result.failures and baseline.seen.state and checkpoint.observation.state:
+        require_substitutions_kept(context.request.stacks, baseline.seen.state, checkpoint.observation.state)
     if result.problems and not result.failures:  # `problems` also includes the checks that lack data
         raise LabBroken(join_messages(result.problems))
     return checkpoint

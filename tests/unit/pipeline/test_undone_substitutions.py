@@ -1,0 +1,51 @@
+"""Deploying the user's own stack file is no flaw of a procedure, even where the lab cannot run that file."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.judge.state import ClusterState, SwarmObject
+from swarmdrill._internal.pipeline.request.compose_file import Adaptation
+from swarmdrill._internal.pipeline.stacks.undone_substitutions import require_substitutions_kept
+
+VIP = {}, {"EndpointSpec": {"Mode": "vip"}}
+ROUND_ROBIN = {"deploy": {"endpoint_mode": "dnsrr"}}, {"EndpointSpec": {"Mode": "dnsrr"}}
+
+
+# Like the constants above, these return a setting in its two forms: in a stack file, and in a service's spec.
+def port(mode):
+    return {"ports": [{"mode": mode}]}, {"EndpointSpec": {"Ports": [{"PublishMode": mode}]}}
+
+
+def image(name):
+    return {"image": name}, {"TaskTemplate": {"ContainerSpec": {"Image": name}}}
+
+
+def constraint(text):
+    return {"deploy": {"placement": {"constraints": [text]}}}, {"TaskTemplate": {"Placement": {"Constraints": [text]}}}
+
+
+SUBSTITUTIONS = [
+    (VIP, ROUND_ROBIN),
+    (port("ingress"), port("host")),
+    (image("shop"), image("stand-in")),
+    (constraint("node.hostname == db1"), constraint("node.hostname == worker1")),
+]
+
+
+def check(own, deployed, restored):
+    stack = SimpleNamespace(services={"web": own[0]}, adaptation=Adaptation({"services": {"web": deployed[0]}}))
+    states = (
+        ClusterState((SwarmObject("service", "app_web", "", {"Spec": spec}),)) for _, spec in (deployed, restored)
+    )
+    require_substitutions_kept({"app": stack}, *states)
+
+
+@pytest.mark.parametrize(("own", "substitute"), SUBSTITUTIONS)
+def test_only_the_return_of_a_replaced_setting_is_the_labs_fault(own, substitute):
+    check(own, deployed=substitute, restored=substitute)
+    check(own, deployed=own, restored=substitute)
+    check(substitute, deployed=substitute, restored=own)
+    with pytest.raises(LabBroken, match="deployed app_web as your stack file says"):
+        check(own, deployed=substitute, restored=own)
