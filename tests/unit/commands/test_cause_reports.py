@@ -36,7 +36,7 @@ from swarmdrill._internal.judge.faults.properties import judge_faults
 from swarmdrill._internal.judge.observation import Baseline, MachineReport, Observation, ProbeResult, Service, TaskRun
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.pipeline.faults.outcome import FaultReport
+from swarmdrill._internal.pipeline.faults.outcome import FaultFinding, FaultReport
 from swarmdrill._internal.pipeline.outcome import StoredReason
 from swarmdrill._internal.pipeline.request.drill_file import Disaster
 from swarmdrill._internal.reports.answer import Answer
@@ -180,3 +180,9 @@ def test_stopped_engine_gets_one_piece_of_advice_that_is_not_about_the_quorum(is
     (finding,) = arrange_findings([unproven, *check_leader(Baseline(now), now)])
     assert finding.consequences == [unproven]
     assert ("--force-new-cluster" in finding.reasons[0].advice) is is_running
+
+
+def test_backup_that_wrote_nothing_quotes_its_errors():
+    stale = FaultFinding("stale-backup", "nothing new", evidence=("manager1: starting", "manager1: tar: not found"))
+    lines = fault_lines(FaultReport(DrillVerdict.DOES_NOT, Disaster.VOLUMES_LOST, findings=[stale]))
+    assert [each for each in lines if "Why" in each] == ["  Why   a backup step printed: manager1: tar: not found"]

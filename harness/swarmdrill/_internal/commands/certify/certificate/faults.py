@@ -4,9 +4,10 @@ from collections.abc import Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, from_stored_text, message
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault
-from swarmdrill._internal.judge.reasons import DrillVerdict, worst_verdict
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, worst_verdict
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import describe_consequence, not_checked_lines
+from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines
 from swarmdrill._internal.pipeline.faults.outcome import FaultFinding, FaultReport, TrialResult
 from swarmdrill._internal.pipeline.job import JobError
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
@@ -99,6 +100,9 @@ def _rows(results: Sequence[FaultReport | TrialResult]) -> Iterator[Row]:
         for finding in (each for each in result.findings if not each.is_consequence):
             yield Label.FAILED, with_id(finding.text, finding.id)
             yield from Label.CONSEQUENCE.rows(map(describe_consequence, finding.consequences))
+            if finding.id == Cause.STALE_BACKUP:  # its evidence is the output of steps that exited 0
+                for line in find_error_lines("\n".join(finding.evidence)):
+                    yield Label.WHY, message("a {phase} step printed: {line}", phase="backup", line=line)
         if isinstance(result, TrialResult) and result.findings:
             yield from Label.WHY.rows([from_stored_text(result.effect)])
         yield from Label.WHY.rows(result.unknown_causes)
