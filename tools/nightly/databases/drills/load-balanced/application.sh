@@ -3,8 +3,8 @@
 echo shop > /tmp/index.html
 httpd -p 8000 -h /tmp
 while :; do
-    timeout 60 redis-cli -h db -r 10 -i 3 eval "local n = redis.call('incr', 'count')
-        redis.call('set', 'order:' .. 2000 + n, 'new')
-        redis.call('set', 'order:' .. 1000 + n, 'paid')
+    timeout 90 redis-cli -h db -r 6 -i 8 eval "local n = redis.call('incr', 'count')
+        redis.call('set', 'order:' .. 300 + n, 'new')
+        redis.call('set', 'order:' .. 150 + n, 'paid')
         redis.call('del', 'order:' .. n)" 0 > /dev/null || sleep 5
 done

@@ -8,7 +8,7 @@ data:
   databases: [db]
   seed:
     - service: db
-      run: redis-cli eval "for n = 1, 2000 do redis.call('set', 'order:' .. n, 'new') end" 0
+      run: redis-cli eval "for n = 1, 300 do redis.call('set', 'order:' .. n, 'new') end" 0
 backup:
   - {run: redis-cli save, service: db}
   - {run: install -D /var/lib/docker/volumes/app_data/_data/dump.rdb /srv/backup/dump.rdb, on: worker1}
