@@ -1,10 +1,15 @@
 """A dead VIP or ingress port is named, and a port that never had a listener hides nothing."""
 
+import gzip
 from dataclasses import replace
 
+import pytest
+
+from nightly.databases.__main__ import RECORDINGS
 from swarmdrill._internal.judge.network_paths import compare_paths, list_working_load_balancers
 from swarmdrill._internal.judge.observation import Baseline, NetworkPath, Observation
 from swarmdrill._internal.judge.reasons import Reason
+from swarmdrill._internal.judge.recording import read_recordings
 
 VIP = NetworkPath("app_default", "vip", "manager1", "app_db:5432", "app_db", works=True)
 UNUSED_PORT = replace(VIP, target="app_db:9187", works=False)
@@ -36,3 +41,17 @@ def test_ingress_path_without_a_recorded_port_names_the_nodes():
 def test_dead_vip_fails_after_its_client_has_moved():
     moved = (replace(each, source="worker1", works=False) for each in (VIP, UNUSED_PORT))
     assert failures(*moved) == ["Traffic fails on network app_default: the VIP of app_db, port 5432 (from worker1)"]
+
+
+@pytest.mark.parametrize(
+    ("case", "dead", "working"),
+    [
+        ("load-balanced", [], ["ingress port 8080", "the VIP of app_db", "the VIP of app_web"]),
+        ("ingress-dead-on-one-node", ["port 8080 of app_web on worker1"], ["the VIP of app_db", "the VIP of app_web"]),
+    ],
+)
+def test_drill_on_virtual_machines_names_what_is_dead_and_what_works(case, dead, working):
+    (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case}.json.gz").read_bytes()))
+    restored = recording.checkpoints[-1]
+    assert [line.partition(" (from")[0] for each in restored.assess().failures for line in each.evidence] == dead
+    assert list_working_load_balancers(restored.observation.paths) == working

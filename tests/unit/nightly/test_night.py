@@ -214,6 +214,7 @@ class TestProfile:
             "vm-hosts",
             "vm-scenarios",
             "vm-procedures",
+            "vm-load-balancers",
         ]
 
     def test_the_scenarios_named_for_virtual_machines_exist(self) -> None:
