@@ -38,7 +38,8 @@ def drill_lab(
         world.raft.order = [*world.raft.order, CLIENT.name]  # an upgrade promotes it to a manager
         cluster.client_machine, cluster.clock = simulated_machine(world, CLIENT), Clock()
         (key := directory / "key").write_text("a private key", encoding="ascii")
-        vars(cluster.lab).update(directory=directory, private_key=key, plan=lambda: SimpleNamespace(registry=False))
+        plan = SimpleNamespace(registry=False, pace=1.0)
+        vars(cluster.lab).update(directory=directory, private_key=key, plan=lambda: plan)
         for database in ("pwd", "grp"):  # tarfile would look up each file's owner on this host
             patch.setattr(tarfile, database, None)
         _run_threads_in_lockstep(time, patch, shortest_sleep)
