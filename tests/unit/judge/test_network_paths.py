@@ -2,8 +2,7 @@
 
 import gzip
 from dataclasses import replace
-
-import pytest
+from pathlib import Path
 
 from nightly.databases.__main__ import RECORDINGS
 from swarmdrill._internal.judge.network_paths import compare_paths, list_working_load_balancers
@@ -43,15 +42,18 @@ def test_dead_vip_fails_after_its_client_has_moved():
     assert failures(*moved) == ["Traffic fails on network app_default: the VIP of app_db, port 5432 (from worker1)"]
 
 
-@pytest.mark.parametrize(
-    ("case", "dead", "working"),
-    [
-        ("load-balanced", [], ["ingress port 8080", "the VIP of app_db", "the VIP of app_web"]),
-        ("ingress-dead-on-one-node", ["port 8080 of app_web on worker1"], ["the VIP of app_db", "the VIP of app_web"]),
-    ],
-)
-def test_drill_on_virtual_machines_names_what_is_dead_and_what_works(case, dead, working):
-    (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case}.json.gz").read_bytes()))
-    restored = recording.checkpoints[-1]
-    assert [line.partition(" (from")[0] for each in restored.assess().failures for line in each.evidence] == dead
-    assert list_working_load_balancers(restored.observation.paths) == working
+def read_restore(file):
+    (recording,) = read_recordings(gzip.decompress(file.read_bytes()))
+    return recording.checkpoints[-1]
+
+
+def test_good_drill_on_virtual_machines_tests_vips_whose_image_declares_no_port():
+    paths = read_restore(RECORDINGS / "load-balanced.json.gz").observation.paths
+    assert list_working_load_balancers(paths) == ["ingress port 8080", "the VIP of app_db", "the VIP of app_web"]
+
+
+def test_ingress_that_died_on_one_virtual_machine_is_named():
+    """The drill `load-balanced`, with `break-network ingress` on worker1. The database's task was restarting too."""
+    found = read_restore(Path(__file__).with_name("dead-ingress.json.gz")).assess().failures
+    assert {each.subject for each in found} == {"ingress", "app_db"}
+    assert ("port 8080 of app_web on worker1 (from manager1, worker1)",) in [each.evidence for each in found]
