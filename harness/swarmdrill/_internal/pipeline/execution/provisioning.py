@@ -63,6 +63,9 @@ def provision(
         registry = servers.registry_of(spec, roles.client)
         # In the first call, one node pushes the images to the lab's registry. Nodes must then pull them from there.
         pushing_node = nodes[0] if is_first_call else None
+        if roles.cluster.hypervisor.is_available:  # the lab runs on VMs
+            # A VM's clock stood still while it was a snapshot. Set it while the VM is idle, and before anything logs.
+            roles.cluster.on_each(clock.sync_with_host, machines)
         with in_background(partial(_set_up_machines, roles, machines, carried_files)) as set_up:
             if load_images:
                 prerequisites.load_images_and_volumes(
@@ -89,9 +92,6 @@ def provision(
 def _set_up_machines(roles: MachineRoles, machines: Sequence[Machine], carried_files: str) -> None:
     def set_up(machine: Machine) -> None:
         install_units(machine)  # systemd units
-        if roles.cluster.hypervisor.is_available:  # the lab runs on VMs
-            # A VM's clock stood still while it was a snapshot. Set it before the watcher scripts log any times.
-            clock.sync_with_host(machine)
         unpack_files(machine, carried_files, steps.PROCEDURE_DIRECTORY)
         network.configure_name_resolution(roles.cluster.lab, machine)
         if machine != roles.client:
