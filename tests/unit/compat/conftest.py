@@ -1,6 +1,7 @@
 """Provide a `Course` on a simulated swarm. In earlier releases, that class held the shared state of a drill."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -32,7 +33,8 @@ class IdleProcedure:
 @pytest.fixture
 def course(fake_time, tmp_path, monkeypatch):
     _, cluster = simulated_lab(fake_time)
-    monkeypatch.setattr(type(cluster), "lab", type("Lab", (), {"directory": tmp_path}), raising=False)
+    lab = SimpleNamespace(directory=tmp_path, plan=lambda: SimpleNamespace(pace=1.0))
+    monkeypatch.setattr(type(cluster), "lab", lab, raising=False)
     monkeypatch.setattr("swarmdrill.drill.restore.node_ids", lambda _: {})
     (tmp_path / "stack.yml").write_text("services: {}")
     (tmp_path / "drill.yaml").write_text(

@@ -373,6 +373,7 @@ def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_fo
     )
     monkeypatch.setattr(comparison, "create_observer", lambda *_: fake_observer(lambda: no_traffic))
     context = Mock(journal=Journal(), data_tracker=Mock(baseline=healthy.baseline.data))
+    context.request.stacks = {}
     deployment = Deployment(context, healthy.baseline.seen)
     began_at = clock.now
     for step in range(3):  # after the first step, the upgrade knows that a check has failed
@@ -396,7 +397,7 @@ def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable
     for name, service in healthy.observation.services.items():
         tasks = tuple(replace(task, seconds=30) for task in service.running)
         services[name] = replace(service, running=tasks)
-    context = Mock()
+    context = Mock(request=Mock(stacks={}))
     context.drill.judge.stable_for = stable_for
     observer = fake_observer(lambda: replace(healthy.observation, services=services))
     checkpoint = backup.check_recovery(context, NO_MESSAGE, observer, healthy.baseline)
