@@ -2,7 +2,6 @@
 
 import gzip
 from dataclasses import replace
-from pathlib import Path
 
 from nightly.databases.__main__ import RECORDINGS
 from swarmdrill._internal.judge.network_paths import compare_paths, list_working_load_balancers
@@ -14,22 +13,23 @@ VIP = NetworkPath("app_default", "vip", "manager1", "app_db:5432", "app_db", wor
 UNUSED_PORT = replace(VIP, target="app_db:9187", works=False)
 INGRESS = NetworkPath("ingress", "ingress", "manager1", "worker1", "app_web:8000", works=True, published_port=8080)
 HEALTHY = (VIP, UNUSED_PORT, INGRESS)
+BASELINE = Baseline(Observation({}, paths=HEALTHY))
 
 
 def failures(*paths):
-    findings = compare_paths(Baseline(Observation({}, paths=HEALTHY)), paths)
+    findings = compare_paths(BASELINE, paths)
     return [each.text for each in findings if isinstance(each, Reason)]
 
 
 def test_healthy_load_balancers_are_listed():
     assert failures(*HEALTHY) == []
-    assert list_working_load_balancers(HEALTHY) == ["ingress port 8080", "the VIP of app_db"]
+    assert list_working_load_balancers(BASELINE, HEALTHY) == ["ingress port 8080", "the VIP of app_db"]
 
 
 def test_dead_ingress_names_the_node_and_the_published_port():
     paths = (replace(INGRESS, works=False), replace(INGRESS, target="manager1"))
     assert failures(*paths) == ["Traffic fails on network ingress: port 8080 of app_web on worker1 (from manager1)"]
-    assert list_working_load_balancers(paths) == []
+    assert list_working_load_balancers(BASELINE, paths) == []
 
 
 def test_ingress_path_without_a_recorded_port_names_the_nodes():
@@ -42,18 +42,28 @@ def test_dead_vip_fails_after_its_client_has_moved():
     assert failures(*moved) == ["Traffic fails on network app_default: the VIP of app_db, port 5432 (from worker1)"]
 
 
+def test_vip_that_could_not_be_tried_again_is_listed_as_not_checked():
+    assert [*compare_paths(BASELINE, (VIP, INGRESS))] == []
+    assert [each.what for each in compare_paths(BASELINE, (INGRESS,))] == ["the VIP of app_db"]
+
+
+def test_vip_with_one_dead_port_is_not_listed_as_working():
+    assert list_working_load_balancers(BASELINE, (replace(VIP, works=False), replace(UNUSED_PORT, works=True))) == []
+
+
 def read_restore(file):
     (recording,) = read_recordings(gzip.decompress(file.read_bytes()))
     return recording.checkpoints[-1]
 
 
 def test_good_drill_on_virtual_machines_tests_vips_whose_image_declares_no_port():
-    paths = read_restore(RECORDINGS / "load-balanced.json.gz").observation.paths
-    assert list_working_load_balancers(paths) == ["ingress port 8080", "the VIP of app_db", "the VIP of app_web"]
+    restored = read_restore(RECORDINGS / "load-balanced.json.gz")
+    working = list_working_load_balancers(restored.baseline, restored.observation.paths)
+    assert working == ["ingress port 8080", "the VIP of app_db", "the VIP of app_web"]
 
 
 def test_ingress_that_died_on_one_virtual_machine_is_named():
     """The drill `load-balanced`, with `break-network ingress` on worker1. The database's task was restarting too."""
-    found = read_restore(Path(__file__).with_name("dead-ingress.json.gz")).assess().failures
+    found = read_restore(RECORDINGS / "ingress-dead-on-one-node.json.gz").assess().failures
     assert {each.subject for each in found} == {"ingress", "app_db"}
     assert ("port 8080 of app_web on worker1 (from manager1, worker1)",) in [each.evidence for each in found]

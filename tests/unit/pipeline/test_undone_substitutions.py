@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.state import ClusterState, SwarmObject
 from swarmdrill._internal.pipeline.request.compose_file import Adaptation
 from swarmdrill._internal.pipeline.stacks.undone_substitutions import require_substitutions_kept
@@ -39,7 +40,7 @@ def check(own, deployed, restored):
     states = (
         ClusterState((SwarmObject("service", "app_web", "", {"Spec": spec}),)) for _, spec in (deployed, restored)
     )
-    require_substitutions_kept({"app": stack}, *states)
+    require_substitutions_kept({"app": stack}, *states, [Reason(Cause.DATA_EMPTY, "app_data is empty")])
 
 
 @pytest.mark.parametrize(("own", "substitute"), SUBSTITUTIONS)
@@ -47,5 +48,5 @@ def test_only_the_return_of_a_replaced_setting_is_the_labs_fault(own, substitute
     check(own, deployed=substitute, restored=substitute)
     check(own, deployed=own, restored=substitute)
     check(substitute, deployed=substitute, restored=own)
-    with pytest.raises(LabBroken, match="deployed app_web as your stack file says"):
+    with pytest.raises(LabBroken, match=r"deployed app_web as your stack file says.*app_data is empty"):
         check(own, deployed=substitute, restored=own)

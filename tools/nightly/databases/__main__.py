@@ -1,6 +1,7 @@
 """`python -m nightly.databases [NAME ...]`: drill procedures on real PostgreSQL, MariaDB, Redis, MongoDB and SQLite.
 
-Exits 0 if every case gets its expected result, and 1 otherwise.
+Exits 0 if every case gets its expected result, and 1 otherwise. A case that the provider cannot run is listed, and
+fails only if it was named.
 """
 
 import argparse

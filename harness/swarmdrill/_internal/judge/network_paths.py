@@ -32,6 +32,11 @@ def compare_paths(baseline: Baseline, current: Sequence[NetworkPath]) -> Iterato
     for network, paths in unproven.items():
         why = message("These paths were not confirmed to work in the baseline: {paths:;}", paths=_describe_paths(paths))
         yield NotChecked(f"network/{network}", why)
+    worked = {each.service for each in baseline.seen.paths or () if each.kind == "vip" and each.works}
+    for service in sorted(worked - {each.service for each in current if each.kind == "vip"}):
+        if not service.startswith(OWN_PREFIX):
+            why = message("It worked in the baseline, but no port was found on which all its tasks listen")
+            yield NotChecked(message("the VIP of {service}", service=service), why)
     # Report swarmdrill's own networks only if none of the user's is broken.
     user_networks = [name for name in broken if not name.startswith(OWN_PREFIX)]
     for network in user_networks or broken:
@@ -90,13 +95,12 @@ def _describe_paths(paths: Sequence[NetworkPath]) -> tuple[str, ...]:
     return (*routes, *targets)
 
 
-def list_working_load_balancers(paths: Sequence[NetworkPath]) -> list[Message]:
-    """Name the user's VIPs and ingress ports that carry traffic from every node that tried them."""
-    results = defaultdict[tuple[Message, str], list[bool]](list)
+def list_working_load_balancers(baseline: Baseline, paths: Sequence[NetworkPath]) -> list[Message]:
+    """Name the user's VIPs and ingress ports that carry traffic, on every path that did in the baseline."""
+    results = defaultdict[Message, list[bool]](list)
     for path in (each for each in paths if not each.service.startswith(OWN_PREFIX)):
-        service, port = _backend_of(path)
-        if path.kind == "vip":
-            results[message("the VIP of {service}", service=service), port].append(path.works)
-        elif path.published_port:
-            results[message("ingress port {port}", port=path.published_port), port].append(path.works)
-    return sorted({name for (name, _port), works in results.items() if all(works)})
+        if path.published_port:
+            results[message("ingress port {port}", port=path.published_port)].append(path.works)
+        elif path.kind == "vip" and (path.works or _worked_in_baseline(path, baseline)):
+            results[message("the VIP of {service}", service=path.service)].append(path.works)
+    return sorted(name for name, works in results.items() if all(works))

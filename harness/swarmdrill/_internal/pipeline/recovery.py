@@ -212,7 +212,9 @@ def check_recovery(
         context.request.private_names.extend(context.data_tracker.name_differences(checkpoint))
     result = checkpoint.assess()
     if result.failures and baseline.seen.state and checkpoint.observation.state:
-        require_substitutions_kept(context.request.stacks, baseline.seen.state, checkpoint.observation.state)
+        require_substitutions_kept(
+            context.request.stacks, baseline.seen.state, checkpoint.observation.state, result.failures
+        )
     if result.problems and not result.failures:  # `problems` also includes the checks that lack data
         raise LabBroken(join_messages(result.problems))
     return checkpoint

@@ -382,8 +382,9 @@ def _build_outcome(
         findings = add_advice(findings, checkpoints, runs, commands, disaster.value)
     evidence = EvidenceCollector(context, read_engine_logs(context.cluster), engine_activity)
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
-    is_restored = bool(checkpoints) and checkpoints[-1].baseline.data.restore_has_begun
-    restored_paths = checkpoints[-1].observation.paths if is_restored else None
+    load_balancers = []
+    if checkpoints and checkpoints[-1].baseline.data.restore_has_begun:
+        load_balancers = list_working_load_balancers(checkpoints[-1].baseline, checkpoints[-1].observation.paths or ())
     return DrillOutcome(
         disaster=disaster,
         verdict=derive_verdict(findings, doubts),
@@ -423,7 +424,7 @@ def _build_outcome(
         databases=tuple(summarize_databases(checkpoints)),
         course=journal.course,
         empty_stores=tuple(list_empty_stores(checkpoints)),
-        load_balancers=tuple(list_working_load_balancers(restored_paths or ())),
+        load_balancers=tuple(load_balancers),
         step_errors=collect_step_errors(context.step_runner.runs, findings),
         substitutions=context.substitutions,
         never_ran=tuple(deployment.services_that_never_ran),

@@ -1,10 +1,12 @@
 """Notice that a procedure has deployed the user's own stack file over the lab's adapted one."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from swarmdrill._internal.base.errors import LabBroken
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import join_messages, message
+from swarmdrill._internal.judge.data import DATA_CAUSES
+from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.state import ClusterState
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.stacks.images import canonical_image
@@ -20,8 +22,13 @@ class _Settings(NamedTuple):
     image: str
 
 
-def require_substitutions_kept(stacks: Mapping[str, ComposeFile], before: ClusterState, now: ClusterState) -> None:
-    """Raise LabBroken if a service has got back a setting that the lab replaced. That would be right in production."""
+def require_substitutions_kept(
+    stacks: Mapping[str, ComposeFile], before: ClusterState, now: ClusterState, failures: Sequence[Reason]
+) -> None:
+    """Raise LabBroken if a service has got back a setting that the lab replaced. That would be right in production.
+
+    The error names the lost data among `failures`, which may or may not follow from that.
+    """
     if names := sorted(_find_undone(stacks, _read_services(before), _read_services(now))):
         text = message(
             "The procedure deployed {services:,} as your stack file says, without this lab's substitutions, so the "
@@ -29,7 +36,7 @@ def require_substitutions_kept(stacks: Mapping[str, ComposeFile], before: Cluste
             "--provider=libvirt, without publish_as_host.",
             services=names,
         )
-        raise LabBroken(text)
+        raise LabBroken(join_messages([text, *(each.text for each in failures if each.cause in DATA_CAUSES)]))
 
 
 def _find_undone(
