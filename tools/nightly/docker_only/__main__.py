@@ -15,7 +15,18 @@ from pathlib import Path
 from fresh.machine import REPOSITORY, ROOT, USER, FreshMachine, start_command
 from nightly.ci_job.runner import build_debian_image, run
 
-STEPS = ("setup", "quickstart", "good_procedure", "broken_procedure", "ctrl_c", "kept_lab", "ownership", "clean")
+STEPS = (
+    "setup",
+    "quickstart",
+    "good_procedure",
+    "broken_procedure",
+    "verify",
+    "upgrade",
+    "ctrl_c",
+    "kept_lab",
+    "ownership",
+    "clean",
+)
 STEP_SECONDS = 2400
 LOGS = REPOSITORY / "reports" / "docker-only"
 _MACHINE_IMAGE = "swarmdrill-ci-job/docker-only"

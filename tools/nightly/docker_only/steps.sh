@@ -48,6 +48,28 @@ broken_procedure() {
     grep -E '"verdict": "(does-not-restore|restores-with-losses)"' '/tmp/other reports/certificate.json'
 }
 
+# The backup is outside the current directory.
+verify() {
+    mkdir -p ~/backups
+    cd "$project"
+    swarmdrill up --managers=1 --workers=0
+    swarmdrill ssh manager1 -- sudo sh -e > ~/backups/manager1.tar.gz << 'END'
+docker service create --detach --no-resolve-image --label com.docker.stack.namespace=shop --name shop_web nginx >&2
+systemctl stop docker.socket docker
+tar --create --gzip --sparse --directory=/var/lib/docker swarm
+END
+    swarmdrill down
+    exits_with 0 swarmdrill verify ~/backups/manager1.tar.gz --expect=stack=shop
+    no_lab_is_left
+}
+
+upgrade() {
+    cp -rT examples/guides/upgrade ~/upgrade
+    cd ~/upgrade
+    exits_with 0 swarmdrill upgrade --from=26.1.5 --to=28.5.2 --managers=1 --stack=compose.yaml
+    grep '"verdict": "go"' reports/upgrade.json
+}
+
 # The launcher that looks for the node runs at the same time as the drill's.
 ctrl_c() {
     cd "$project"
