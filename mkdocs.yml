@@ -54,9 +54,6 @@ hooks: [docs/site/hooks.py]
 exclude_docs: |
   site/
   images/*.json
-  /measured/**/*.json
-  /nightly/
-  /results/
 
 validation:
   nav: { omitted_files: warn, not_found: warn, absolute_links: warn }

@@ -49,8 +49,6 @@ GENERATED_EVIDENCE = {
 # These explain words that the program prints.
 SEARCHABLE_EVIDENCE = ("evidence/method.md", "evidence/upgrade-rules.md")
 _RELATIVE_LINK = re.compile(r"(?<!\\)\]\((?P<path>[\w./-]+)(?P<anchor>(?:#[^)\s]*)?)\)")
-# The site leaves out the raw data, so a link to it becomes text that names the file in a clone.
-_RAW_DATA_LINK = re.compile(r"\[(?P<text>[^][]*)\]\((?:\.\./)?(?P<path>(?:results|measured|nightly)/[^)]+\.json)\)")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
@@ -89,16 +87,7 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
             raise PluginError(f"{name} links to {target}, which has moved to {MOVED[target]}")
         return f"]({os.path.relpath(target, Path(name).parent)}{match['anchor']})"
 
-    markdown = _RAW_DATA_LINK.sub(_name_raw_data, markdown)
     return _RELATIVE_LINK.sub(replace_link, "\n".join([markdown, "", *_render_redirects(name)]))
-
-
-def _name_raw_data(link: re.Match[str]) -> str:
-    """Return a link's text, with the file's path as its tooltip. Raises PluginError if the file does not exist."""
-    path = f"docs/{link['path']}"
-    if not (ROOT / path).is_file():
-        raise PluginError(f"A page links to {path}, which is not there")
-    return f'<abbr title="{path}">{link["text"]}</abbr>'
 
 
 def _render_evidence() -> dict[str, str]:
