@@ -87,7 +87,8 @@ class DockerInstaller:
             if replacement_reason:
                 self._replace_nodes(machines, engine)
             else:
-                self.cluster.on_each(partial(self.install, engine=engine), machines)
+                with trace.phase("replace the packages on {machines:,}", machines=machines):
+                    self.cluster.on_each(partial(self.install, engine=engine), machines)
                 # The leaderless time counts from the watch's start, so it must not include an installation that
                 # stopped no engine and caused no election. In that case, start a new watch for the restart.
                 has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)  # `taken`: faults
