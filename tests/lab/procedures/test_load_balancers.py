@@ -1,4 +1,4 @@
-"""On VMs, which have IPVS, a drill notices a dead VIP or ingress port. docs/limits.md says which cases are untested."""
+"""On VMs, which have IPVS, a drill notices a dead VIP or ingress port."""
 
 import json
 

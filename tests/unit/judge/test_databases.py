@@ -26,11 +26,6 @@ from swarmdrill._internal.pipeline.backup import findings_after_backup
 # A replay cannot give these findings, because exit codes of steps and engine logs are not part of a recording.
 NOT_RECORDED = {"step-failed", "step-timed-out", "hot-copy", "quorum-lost-in-backup", "keep-path-empty"}
 NOT_RECORDED |= {"change-failed", "task-killed"}
-# These cases need a new run on VMs. The marks are strict, so each must go once its recording is right.
-KNOWN_GAPS = {
-    "ingress-dead-on-one-node": pytest.mark.xfail(reason="recorded while a task restarted", raises=AssertionError),
-    "vip-dead": pytest.mark.xfail(reason="has no recording", raises=FileNotFoundError),
-}
 
 
 def replay_findings(recording):
@@ -54,9 +49,7 @@ def replay_findings(recording):
     ]
 
 
-@pytest.mark.parametrize(
-    "case", [pytest.param(case, id=name, marks=KNOWN_GAPS.get(name, ())) for name, case in cases().items()]
-)
+@pytest.mark.parametrize("case", cases().values(), ids=lambda case: case.name)
 def test_replay_gives_the_expected_verdict(case):
     (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case.name}.json.gz").read_bytes()))
     reasons = replay_findings(recording)

@@ -63,7 +63,10 @@ def test_good_drill_on_virtual_machines_tests_vips_whose_image_declares_no_port(
 
 
 def test_ingress_that_died_on_one_virtual_machine_is_named():
-    """The drill `load-balanced`, with `break-network ingress` on worker1. The database's task was restarting too."""
-    found = read_restore(RECORDINGS / "ingress-dead-on-one-node.json.gz").assess().failures
-    assert {each.subject for each in found} == {"ingress", "app_db"}
-    assert ("port 8080 of app_web on worker1 (from manager1, worker1)",) in [each.evidence for each in found]
+    (failure,) = read_restore(RECORDINGS / "ingress-dead-on-one-node.json.gz").assess().failures
+    assert failure.evidence == ("port 8080 of app_web on worker1 (from manager1, worker1)",)
+
+
+def test_vip_that_died_on_a_virtual_machine_is_named():
+    (failure,) = read_restore(RECORDINGS / "vip-dead.json.gz").assess().failures
+    assert failure.evidence == ("the VIP of app_db, port 6379 (from manager1)",)
