@@ -41,7 +41,7 @@ def measure_costs(
 ) -> Costs:
     """Return the recovery time and point, the outages during the backups, and the size of the last backup."""
     is_data_missing = math.isinf(recovery.data_restored_at)  # infinite until the data is back
-    is_unfinished = is_data_missing or any(phase in _RTO_PHASES for phase in recovery.problems)  # unfinished phases
+    is_unfinished = is_data_missing or recovery.is_network_broken or not _RTO_PHASES.isdisjoint(recovery.problems)
     if recovery.spans and is_unfinished:
         trace.emit_timing(message("phases reached in the incomplete recovery"), recovery.spans)
     elif recovery.spans:

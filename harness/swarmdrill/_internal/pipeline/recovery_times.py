@@ -35,6 +35,7 @@ class RecoveryTimes:
     _discovery_seen_failing: bool = False
     data_restored_at: float = 0.0
     pauses: list[tuple[float, float]] = field(default_factory=list)  # when the lab delayed it, to read the data
+    is_network_broken: bool = False  # at the end; the tasks may all run, and still not serve
 
     def seconds_until(self, moment: float) -> float:
         """Return how long the recovery had taken by then, without the lab's pauses."""

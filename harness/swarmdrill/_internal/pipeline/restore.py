@@ -131,6 +131,7 @@ def run_restore(
     journal.checkpoints[-1] = replace(checkpoint, state_source=source)  # `check_recovery` appended this checkpoint
     failures = [*checkpoint.assess().failures]
     journal.findings += failures
+    times.is_network_broken = any(each.cause is Cause.NETWORK_BROKEN for each in failures)
     surviving_writes = frozenset(observed.marks or ())  # `marks` are the names of the monitor's configs
     return RestoreResult(failures, surviving_writes, findings=journal.findings[earlier_finding_count:])
 
