@@ -33,6 +33,7 @@ FILES = {
     "old.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG:-v2.11.2}",
     # Only a possible risk under the built-in rules, because it mounts the Docker socket.
     "agent.yaml": STACK_TEMPLATE % "team/log-agent:4.1",
+    "telegraf.yaml": STACK_TEMPLATE % "telegraf:1.19",
     "unset.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG}",
     "external.yaml": "services: {app: {networks: [lan]}}\nnetworks: {lan: {external: true}}",
     "web.yaml": "services: {web: {image: nginx, ports: [80]}}\nnetworks: {default: {driver_opts: {encrypted: ''}}}",
@@ -93,6 +94,8 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=99.0.0 --stack=agent.yaml", 3, "the rules are complete only up to Docker 29.9.0"),
         ("--to=29 --stack=agent.yaml", 3, "Give the full version"),
         ("--to=19.03.15 --stack=agent.yaml", 3, "the rules cover only Docker >=20.10"),
+        ("--to=29 --stack=agent.yaml", 3, "complete only up to Docker 29.9.0"),
+        ("--to=29.9.0 --stack=telegraf.yaml --daemon-json=api.json", 3, "! app (telegraf-docker-input"),
         ("--to=99.0.0 --stack=old.yaml", 1, "complete only up to Docker 29.9.0"),
         ("--to=99.0.0 --stack=agent.yaml --rules=covers.toml", 0, "Nothing is certain"),
         ("--to=100.0.0 --stack=agent.yaml --rules=covers.toml", 3, "complete only up to Docker 99.0"),
@@ -144,7 +147,7 @@ def test_output_has_the_answer_then_the_affected_services_then_the_next_command(
         "Must be fixed:",
         "  ✗ app (traefik-api, old.yaml)",
     ]
-    assert lines[-1] == "  swarmdrill upgrade --to=29.0.0 --stack=old.yaml"
+    assert lines[-1] == "  swarmdrill upgrade --to=29.8.0 --stack=old.yaml"  # the advised version
     assert max(map(len, lines)) <= 100
 
 
@@ -189,12 +192,13 @@ def test_passed_checks_appear_only_with_verbose(upgrade):
 @pytest.mark.parametrize(
     ("options", "command"),
     [
-        ("--to=29.0.0 --stack=agent.yaml", "--from=CURRENT --to=29.0.0 --stack=agent.yaml --registry"),
-        ("--to=29.0.0 --backup=swarm --unlock-key-file=key", "--from-backup=swarm --to=29.0.0 --unlock-key-file=key"),
-        ("--to=29.0.0 --api-client=ci=1.44", "--to=29.0.0 --stack=COMPOSE_FILE --api-client=ci=1.44"),
-        ("--to=29 --stack=agent.yaml", "--to=X.Y.Z --stack=agent.yaml"),
-        ("--current=26.1.5 --to=29.0.0 --stack=web.yaml", "--from=26.1.5 --to=29.0.0 --stack=web.yaml --registry"),
-        ("--current=26.1.5 --to=29.0.0 --stack=old.yaml", "--current=26.1.5 --to=29.0.0 --stack=old.yaml"),
+        ("--to=29.9.0 --stack=agent.yaml", "--from=CURRENT --to=29.9.0 --stack=agent.yaml --registry"),
+        ("--to=29.9.0 --backup=swarm --unlock-key-file=key", "--from-backup=swarm --to=29.9.0 --unlock-key-file=key"),
+        ("--to=29.9.0 --api-client=ci=1.44", "--to=29.9.0 --stack=COMPOSE_FILE --api-client=ci=1.44"),
+        ("--to=29 --stack=agent.yaml", "--to=29.8.0 --stack=agent.yaml"),
+        ("--to=27.5 --stack=agent.yaml", "--to=X.Y.Z --stack=agent.yaml"),
+        ("--current=26.1.5 --to=29.9.0 --stack=web.yaml", "--from=26.1.5 --to=29.9.0 --stack=web.yaml --registry"),
+        ("--current=26.1.5 --to=29.9.0 --stack=old.yaml", "--current=26.1.5 --to=29.9.0 --stack=old.yaml"),
         ("--backup=swarm", "--to=X.Y.Z --backup=swarm"),
     ],
 )
@@ -380,6 +384,15 @@ def test_all_risks_advise_one_version_that_needs_no_further_advice(upgrade):
     first, *others = list_advised_versions(upgrade("--current=26.1.5 --to=29.0.0 --stack=web.yaml -v"))
     assert set(others) == {first}
     assert list_advised_versions(upgrade(f"--current=26.1.5 --to={first} --stack=web.yaml -v")) == []
+
+
+@pytest.mark.parametrize("target", ["28.0.0", "28.2.2", "29.0.0"])
+def test_the_next_command_checks_the_advised_version_and_finds_no_specific_risk(upgrade, target):
+    Path("plain.yaml").write_text("services: {web: {image: nginx, ports: [80]}}")
+    result = upgrade(f"--current=26.1.5 --to={target} --stack=plain.yaml")
+    options = result.output.splitlines()[-1].removeprefix("  swarmdrill upgrade ")
+    assert options == f"--current=26.1.5 --to={list_advised_versions(result)[0]} --stack=plain.yaml"
+    assert upgrade(options).output.startswith("✓")
 
 
 def test_the_advised_version_avoids_a_later_regression(upgrade):

@@ -13,6 +13,7 @@ from fakes.drilled.upgrades import successful_upgrade
 from swarmdrill._internal.commands.upgrade.decision import decide
 from swarmdrill._internal.commands.upgrade.move_plan import Move, SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, Decision
+from swarmdrill._internal.commands.upgrade.report import page
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.judge.recording import read_recordings
 
@@ -58,3 +59,17 @@ def test_no_go_names_the_step_the_port_and_the_node(checkpoints):
 
 def test_same_upgrade_with_working_ingress_is_a_go(checkpoints):
     assert replay(checkpoints, UPGRADED, UPGRADED).verdict is Decision.GO
+
+
+def test_summary_says_when_the_failure_ended():
+    stored = UPGRADE_ADAPTER.validate_json(read("upgrade"))
+    assert f"passed again after step 2 ({UPGRADED})" in "\n".join(page.terminal_summary(stored, Path()))
+
+
+def test_no_recovery_is_claimed_unless_it_was_seen():
+    stored = UPGRADE_ADAPTER.validate_json(read("upgrade"))
+    failed, passed = stored.steps
+    for steps in ([passed, passed], [passed, failed], [replace(passed, ingress="not joined"), passed]):
+        assert not page.describe_recovery(replace(stored, steps=steps))
+    assert not page.describe_recovery(replace(stored, compared=False))
+    assert not page.describe_recovery(replace(stored, changes=["a secret is lost"]))

@@ -177,7 +177,9 @@ def test_rule_matches_its_other_forms(rule, setup, expected, tmp_path):
         ("image: telegraf", ["telegraf-api"]),
         ("image: telegraf:1.36.3, volumes: [], environment: ['DOCKER_HOST=tcp://proxy:2375']", ["telegraf-api"]),
         ("image: telegraf:1.37.0", []),
-        ("image: telegraf:1.20.0, nodes: [24.0.9], to: 25.0.5", ["docker-socket-api"]),
+        ("image: telegraf:1.20.0, nodes: [24.0.9], to: 25.0.5", ["telegraf-docker-input"]),
+        ("image: telegraf:1.22.0, nodes: [24.0.9], to: 25.0.5", ["docker-socket-api"]),
+        ("image: telegraf:1.31.0, nodes: [24.0.9], to: 25.0.5", []),
         ("image: telegraf:1.37.0, nodes: [24.0.9], to: 25.0.5", []),
         ("image: swarmpit/agent", ["docker-socket-api"]),
         ("image: swarmpit/agent, environment: [DOCKER_API_VERSION=1.41]", ["fixed-api-version"]),
@@ -188,7 +190,7 @@ def test_rule_matches_its_other_forms(rule, setup, expected, tmp_path):
 )
 def test_the_general_api_warning_is_only_for_clients_that_no_other_rule_decides(change, expected, tmp_path):
     setup = parse_mapping(f"to: 29.1.3, {DOCKER_SOCKET_MOUNT}") | parse_mapping(change)
-    rules = ("docker-socket-api", "fixed-api-version", "telegraf-api")
+    rules = ("docker-socket-api", "fixed-api-version", "telegraf-api", "telegraf-docker-input")
     assert [rule for rule in rules if check_rule(tmp_path, rule, setup)] == expected
 
 

@@ -10,16 +10,20 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.redaction import redact
 
 
-def format_next_step(arguments: argparse.Namespace, status: ExitStatus, target_version: str) -> Iterator[str]:
+def format_next_step(
+    arguments: argparse.Namespace, status: ExitStatus, target_version: str, advised_version: str
+) -> Iterator[str]:
     """Yield the lines that suggest the next command. The command is not wrapped, so that the user can copy it."""
-    instruction, options = _choose_next_step(arguments, status, target_version)
+    instruction, options = _choose_next_step(arguments, status, target_version, advised_version)
     yield from ("", localized(instruction), f"  {redact(shlex.join(['swarmdrill', 'upgrade', *options]))}")
 
 
 def _choose_next_step(
-    arguments: argparse.Namespace, status: ExitStatus, target_version: str
+    arguments: argparse.Namespace, status: ExitStatus, target_version: str, advised_version: str
 ) -> tuple[Message, list[str]]:
     target = _rebuild_options(arguments, after="--to")  # `after` is the attribute that stores --to
+    if advised_version:
+        target = [f"--to={advised_version}"]
     current = _rebuild_options(arguments, current="--current")
     sources = _rebuild_options(arguments, stack="--stack", backup="--backup", check_context="--check-context")
     other_options = _rebuild_options(arguments, daemon_json="--daemon-json", api_client="--api-client")
@@ -28,6 +32,8 @@ def _choose_next_step(
         other_options.append("--ask-unlock-key")
     if status is ExitStatus.FAILED:
         return message("Next, fix these problems and check again:"), [*current, *target, *sources, *other_options]
+    if advised_version:
+        return message("Next, check the advised version:"), [*current, *target, *sources, *other_options]
     if target_version.count(".") < 2:  # a partial version, such as 29
         instruction = message("Next, check for the risks of one exact version:")
         return instruction, [*current, "--to=X.Y.Z", *sources, *other_options]

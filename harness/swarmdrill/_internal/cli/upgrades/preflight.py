@@ -38,7 +38,7 @@ from swarmdrill._internal.commands.upgrade.risks.matching import (
     check_risks,
 )
 from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
-from swarmdrill._internal.commands.upgrade.risks.target_advice import check_with_advice
+from swarmdrill._internal.commands.upgrade.risks.target_advice import check_with_advice, find_advised_version
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.lab.machines.build import releases
 
@@ -78,7 +78,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     lines = [
         *format_answer(results, target_version),
         *format_checks(results, show_passed=vars(arguments).get("verbose", False)),
-        *format_next_step(arguments, status, target_version),
+        *format_next_step(arguments, status, target_version, find_advised_version(results)),
     ]
     print(*lines, sep="\n")
     command_result.publish(summarize_checks(results, target_version, "\n".join(lines)))

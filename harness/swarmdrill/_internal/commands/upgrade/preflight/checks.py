@@ -69,6 +69,7 @@ class RiskMatch:
     undetermined: Sequence[str] = ()
     scope: RiskScope = RiskScope.SPECIFIC
     services: Sequence[str] = ()  # the matching services, or those that use the matching networks or volumes
+    advised_version: str = ""  # the target to use instead; empty if no release fixes the risk
 
 
 @dataclass(frozen=True)

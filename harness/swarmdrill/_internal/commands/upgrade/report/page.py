@@ -71,6 +71,7 @@ def write_report(outcome: UpgradeOutcome, directory: Path, signing_key: Path) ->
         "results": CHECK_RESULT_LABELS,
         "rollbacks": ROLLBACK_METHOD_LABELS,
         "who": step_title,
+        "recovery": describe_recovery(outcome),
         "no_return": rollback_summary(outcome),
     }
     files = {
@@ -95,6 +96,18 @@ def step_title(step: UpgradeStep) -> str:
     if step.back:  # a planned downgrade
         return message("{machines:,} back to {version}", machines=step.machines, version=step.version)
     return message("{machines:,} to {version}", machines=step.machines, version=step.version)
+
+
+def describe_recovery(outcome: UpgradeOutcome) -> str:
+    """Say after which step the failures of earlier steps were gone. Empty if there were none, or if they lasted."""
+    last_failed = max((number for number, step in enumerate(outcome.steps, 1) if step.findings), default=0)
+    if last_failed in (0, len(outcome.steps)) or outcome.changes or not outcome.compared:
+        return ""
+    # Ingress membership is read only on the nodes of each step, so a later step does not show that it is back.
+    if any(step.ingress for step in outcome.steps):
+        return ""
+    title = step_title(outcome.steps[last_failed])
+    return message("The checks passed again after step {number} ({who}).", number=last_failed + 1, who=title)
 
 
 def rollback_summary(outcome: UpgradeOutcome) -> str:
@@ -262,7 +275,7 @@ def _answer_rows(outcome: UpgradeOutcome, directory: Path, names: Sequence[str])
             yield Label.FAILED if outcome.verdict is Decision.NO_GO else Label.WHY, reason
     yield from Label.WHERE.rows(names)
     yield from fix_rows(outcome.advice.values())
-    yield from Label.NOTE.rows(outcome.assumptions)
+    yield from Label.NOTE.rows([describe_recovery(outcome), *outcome.assumptions])
     yield from Label.WARNING.rows(outcome.warnings)
     rollback_label = Label.NOTE if outcome.point_of_no_return is None else Label.WARNING
     yield from rollback_label.rows([rollback_summary(outcome)])
@@ -289,8 +302,8 @@ def _markdown_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     yield message("\nDrilled on {issued}, {order}, {lab}.", issued=issued, order=outcome.order, lab=lab)
     sections = {
         message("Preflight checks"): map(format_check, outcome.checks),
-        message("Impact of each step"): _step_lines(outcome),
-        message("While versions are mixed"): _mixed_version_lines(outcome),
+        message("Impact of each step"): [*_step_lines(outcome), *filter(None, [describe_recovery(outcome)])],
+        message("Management commands while versions are mixed"): _mixed_version_lines(outcome),
         message("After the upgrade"): _comparison_lines(outcome),
         message("Rollback"): [*_rollback_lines(outcome), *filter(None, [rollback_summary(outcome)])],
         message("Interrupted upgrades"): _interruption_lines(outcome),

@@ -21,10 +21,19 @@ def check_with_advice(rule_set: RuleSet, target: str, check_version: Callable[[s
         remaining = list(check_version(advised))
 
     def add_advice(check: Check) -> Check:
-        text = message("Use Docker {version} instead, and check again. {advice}", version=advised, advice=check.advice)
-        return replace(check, advice=text)
+        text = message(
+            "Use Docker {version} instead, which has all the known fixes that you need. {advice}",
+            version=advised,
+            advice=check.advice,
+        )
+        return replace(check, advice=text, risk=check.risk and replace(check.risk, advised_version=advised))
 
     return [add_advice(each) if _list_fixes(rule_set, [each], target) else each for each in checks]
+
+
+def find_advised_version(checks: Sequence[Check]) -> str:
+    """Return the version that the checks of one target advise instead of it; empty if they advise none."""
+    return next((each.risk.advised_version for each in checks if each.risk and each.risk.advised_version), "")
 
 
 def _list_fixes(rule_set: RuleSet, checks: Sequence[Check], version: str) -> list[str]:
