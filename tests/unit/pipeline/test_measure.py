@@ -14,7 +14,7 @@ from fakes.cluster import cluster, machine
 from fakes.engine import FakeEngine
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.events import Span
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import as_message, message
 from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.commands.upgrade import load
 from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
@@ -198,7 +198,7 @@ def test_request_that_the_disaster_cuts_off_is_no_outage_of_the_backup(duration,
 @pytest.mark.parametrize(("is_broken", "rto", "more_than"), [(False, 4, None), (True, None, 92)])
 def test_running_tasks_behind_a_broken_network_have_not_recovered(monkeypatch, is_broken, rto, more_than):
     monkeypatch.setattr("time.time", lambda: 100)
-    recovery = RecoveryTimes(8, [Span(Milestone.SERVICES_RUN.value, 8, 12)], is_network_broken=is_broken)
+    recovery = RecoveryTimes(8, [Span(as_message(Milestone.SERVICES_RUN), 8, 12)], is_network_broken=is_broken)
     backup = SimpleNamespace(started_at=0, machine_backups={})
     costs = measure.measure_costs(monitor_with(), [backup], recovery, {}, 8, restored_marks=())
     assert (costs.rto, costs.more_than) == (rto, more_than)
