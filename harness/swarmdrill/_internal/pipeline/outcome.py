@@ -90,7 +90,7 @@ class Costs:
 
     Args:
         rto: from the start of the restore until every probe passed continuously.
-        more_than: how long the drill waited, if that never happened.
+        more_than: how long the drill waited, if that never happened, or if the data or a network did not return.
         changes_lost: how many of the `changes`, the timed writes after the second backup, were not restored.
         rpo: from the newest restored write to the disaster.
         management: when the swarm could not be managed, during both backups.

@@ -73,3 +73,4 @@ def test_no_recovery_is_claimed_unless_it_was_seen():
         assert not page.describe_recovery(replace(stored, steps=steps))
     assert not page.describe_recovery(replace(stored, compared=False))
     assert not page.describe_recovery(replace(stored, changes=["a secret is lost"]))
+    assert not page.describe_recovery(replace(stored, not_checked=[{"what": "the VIP of app_db", "why": "no port"}]))

@@ -99,9 +99,9 @@ def step_title(step: UpgradeStep) -> str:
 
 
 def describe_recovery(outcome: UpgradeOutcome) -> str:
-    """Say after which step the failures of earlier steps were gone. Empty if there were none, or if they lasted."""
+    """Say after which step the failures of earlier steps were gone. Empty if there were none, or if it is unproven."""
     last_failed = max((number for number, step in enumerate(outcome.steps, 1) if step.findings), default=0)
-    if last_failed in (0, len(outcome.steps)) or outcome.changes or not outcome.compared:
+    if last_failed in (0, len(outcome.steps)) or outcome.changes or outcome.not_checked or not outcome.compared:
         return ""
     # Ingress membership is read only on the nodes of each step, so a later step does not show that it is back.
     if any(step.ingress for step in outcome.steps):

@@ -139,7 +139,7 @@ def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
     is_covered = matches(target_version, ranges)
     if is_covered:
         return
-    if newest := rule_set.newest_covered_version(target_version):
+    if is_covered is False and (newest := rule_set.newest_covered_version(target_version)):
         text = message(
             "the rules are complete only up to Docker {newest}; those whose range includes {version} were applied",
             newest=newest,

@@ -82,9 +82,7 @@ class RuleSet:
     def newest_covered_version(self, before: str) -> str:
         """Return the newest version older than `before` that the rules cover completely; empty if there is none."""
         bounds = (bound for each in self.covered_versions for bound in range_bounds(each))
-        covered = (bound for bound in bounds if matches(bound, self.covered_versions))
-        # The comparison is None for a series that includes the bound, such as 29 and 29.9.0.
-        older = (bound for bound in covered if matches(before, [f">{bound}"]) is not False)
+        older = (bound for bound in bounds if matches(before, [f">{bound}"]) and matches(bound, self.covered_versions))
         return max(older, key=parse_version, default="")
 
 

@@ -22,7 +22,7 @@ def check_with_advice(rule_set: RuleSet, target: str, check_version: Callable[[s
 
     def add_advice(check: Check) -> Check:
         text = message(
-            "Use Docker {version} instead, which has all the known fixes that you need. {advice}",
+            "Use Docker {version} instead, which has the known fixes for what was checked. {advice}",
             version=advised,
             advice=check.advice,
         )
