@@ -155,10 +155,11 @@ class Database:
         assert len(self.rows) == (0 if "counts_only" in flags else sum(table.rows for table in reading.tables))
         return reading
 
-    def read_healthy(self, **target):
+    def read_healthy(self, *expected_skips, **target):
         reading = self.read("contents", "integrity", "try_write", **target)
-        complaints = (reading.detail, reading.unusable, reading.skipped, reading.corrupt, reading.counters_behind)
+        complaints = (reading.detail, reading.unusable, reading.corrupt, reading.counters_behind)
         assert not any(complaints), complaints
+        assert set(reading.skipped) == set(expected_skips), reading.skipped
         return reading
 
     @contextmanager

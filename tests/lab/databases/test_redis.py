@@ -5,7 +5,7 @@ import time
 import pytest
 
 from product.databases import as_snapshot, compare, differences, findings, wait_for
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import ROW
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import OTHER_SERVERS, ROW
 from swarmdrill._internal.pipeline.data.databases.row_details import count_differing_keys
 
 KEYS = r"""
@@ -94,16 +94,26 @@ def test_primary_that_is_left_as_a_replica_is_unusable(start):
     database.run("REPLICAOF 127.0.0.1 7000")
     wait_for(lambda: "master_link_status:up" in database.run("INFO replication"))
     assert "read-only" in database.read("try_write", choices=alone).unusable
-    assert database.read_healthy().replica  # as one that was deployed as a replica
+    assert database.read_healthy(OTHER_SERVERS).replica  # as one that was deployed as a replica
     database.run("REPLICAOF NO ONE")
-    database.read_healthy(choices=alone)
+    database.read_healthy(OTHER_SERVERS, choices=alone)
 
     database.shell("redis-cli -p 7000 REPLICAOF 127.0.0.1 6379")
     wait_for(lambda: "connected_slaves:1" in database.run("INFO replication"))
     replicated = database.read().choices
     database.shell("redis-cli -p 7000 REPLICAOF NO ONE; redis-cli REPLICAOF 127.0.0.1 7000")
     wait_for(lambda: "master_link_status:up" in database.run("INFO replication"))
-    assert database.read_healthy(choices=replicated).replica  # a failover
+    assert database.read_healthy(OTHER_SERVERS, choices=replicated).replica  # a failover
+
+
+def test_second_server_in_the_container_is_listed_as_not_checked(start):
+    database = start("redis")
+    database.run("SET a 1")
+    database.read_healthy()
+    database.shell("redis-server --port 6000 --dir /tmp --daemonize yes; until redis-cli -p 6000 PING; do :; done")
+    reading = database.read_healthy(OTHER_SERVERS)
+    assert reading.tables[0].rows == 1
+    assert reading.skipped[OTHER_SERVERS].endswith("not port 6000")
 
 
 def test_snapshot_of_redis_matches_in_valkey(build_images, start):

@@ -16,7 +16,13 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.data.containers import RunningContainer
 from swarmdrill._internal.pipeline.data.databases import remote
 from swarmdrill._internal.pipeline.data.databases.agent.containers import NODE
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport, Reading, ReadRequest, WriteRequest
+from swarmdrill._internal.pipeline.data.databases.agent.protocol import (
+    OTHER_SERVERS,
+    CopyReport,
+    Reading,
+    ReadRequest,
+    WriteRequest,
+)
 from swarmdrill._internal.pipeline.data.databases.comparison import History, compare_contents
 from swarmdrill._internal.pipeline.data.databases.discovery import FoundDatabase
 from swarmdrill._internal.pipeline.data.databases.object_comparison import list_left_out
@@ -193,6 +199,8 @@ class TrackedDatabase:
     def _to_state(self, reading: Reading, task: RunningContainer) -> DatabaseState:
         """Convert a reading. What failed even before any backup is not the procedure's fault, and is not checked."""
         skipped = dict(reading.skipped)
+        if why := self.first.skipped.get(OTHER_SERVERS):  # they may not have come back
+            skipped[OTHER_SERVERS] = why
         if self.first.unusable:
             skipped["usable"] = message("It failed even before the backup: {why}", why=self.first.unusable)
         for name in self.first.corrupt:

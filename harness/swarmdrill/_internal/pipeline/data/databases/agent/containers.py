@@ -94,8 +94,10 @@ class Container:
 
     @cached_property
     def processes(self) -> list[Process]:
+        """Oldest first, so that its own server precedes one started later. PIDs wrap around, and give no order."""
         namespace = self.init.link("ns/mnt")
-        return [each for each in all_processes() if namespace and each.link("ns/mnt") == namespace]
+        members = (each for each in all_processes() if namespace and each.link("ns/mnt") == namespace)
+        return sorted(members, key=lambda each: each.started)
 
     @cached_property
     def environment(self) -> dict[str, str]:

@@ -57,6 +57,12 @@ class Process:
         return [int(group) for group in line.split()]
 
     @property
+    def started(self) -> int:
+        """Clock ticks from the boot to its start."""
+        fields = self.read("stat").rpartition(")")[2].split()
+        return int(fields[19]) if fields else 0
+
+    @property
     def name(self) -> str:
         return self.read("comm").strip()
 

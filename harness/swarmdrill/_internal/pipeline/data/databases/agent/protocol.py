@@ -20,6 +20,7 @@ from typing import Literal
 # time at which it expires, or 0. Hashes are the same on every node and in every version of Python.
 ROW = struct.Struct("<QQQ")
 SAMPLE_DIGITS = 4
+OTHER_SERVERS = "other-servers"  # a key of `Reading.skipped`
 WRITER_NAME = "swarmdrill_writes"
 # The names sort first and last, so that a dump without a snapshot reads them as far apart as possible.
 WRITER_TABLES = (f"a_{WRITER_NAME}", f"z_{WRITER_NAME}")

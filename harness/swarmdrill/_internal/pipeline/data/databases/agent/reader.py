@@ -12,7 +12,8 @@ from .containers import find_container
 from .contents import Collector
 from .engines import open_adapter
 from .errors import Corrupt, DatabaseError, Unavailable
-from .protocol import Reading, ReadRequest
+from .protocol import OTHER_SERVERS, Reading, ReadRequest
+from .server import Server
 
 _RECORDS_IN_MEMORY = 8 << 20  # bytes
 
@@ -39,6 +40,9 @@ def _collect(collector: Collector) -> None:
         with closing(open_adapter(find_container(target.container), target)) as adapter:
             collector.reading.choices = adapter.choices
             adapter.read(collector)
+            if isinstance(adapter, Server) and (others := adapter.find_other_servers()):
+                places = ", ".join(dict.fromkeys(f"port {each.port}" if each.port else each.host for each in others))
+                collector.reading.skipped[OTHER_SERVERS] = f"only the container's oldest server is read, not {places}"
             _try_application(adapter, collector.request, collector.reading)
     except (FileNotFoundError, ProcessLookupError):
         raise Unavailable("the server or its files went away") from None

@@ -56,6 +56,15 @@ class Server(ABC, Generic[Connection]):
                     return process, self._for_clients(endpoints)
         raise Unavailable("the server is not listening")
 
+    def find_other_servers(self) -> list[Endpoint]:
+        """Return one endpoint for each other server of this engine in the container."""
+        found = []
+        for process in filter(self.is_server, self.container.processes):
+            endpoints = self._for_clients(process.endpoints())
+            if set(endpoints).isdisjoint(self.endpoints):  # a child may have inherited this server's sockets
+                found += endpoints[-1:]
+        return found
+
     def _for_clients(self, endpoints: list[Endpoint]) -> list[Endpoint]:
         """Leave out the sockets of other protocols, such as MySQL's X protocol or Redis's cluster bus."""
         ports = {each.port for each in endpoints if each.port}
