@@ -399,6 +399,9 @@ def test_the_next_command_checks_the_advised_version_and_finds_no_specific_risk(
 def test_the_advised_version_avoids_a_later_regression(upgrade):
     rule = '[[rule]]\nid="r{0}"\nkind="service"\nversions="={0}"\nfixed_in="{1}"\nsymptom="s"\nremedy="r"\nsource="u"\n'
     Path("chain.toml").write_text(rule.format(97, "98.0.0") + rule.format(98, "99.0.0"))
-    assert list_advised_versions(upgrade("--to=97.0.0 --stack=web.yaml --rules=chain.toml")) == ["99.0.0"]
+    result = upgrade("--to=97.0.0 --stack=web.yaml --rules=chain.toml")
+    assert list_advised_versions(result) == ["99.0.0"]
+    assert "Docker 98.0.0 also fixes this, but has another known risk" in " ".join(result.output.split())
+    assert "also fixes" not in " ".join(upgrade("--to=98.0.0 --stack=web.yaml --rules=chain.toml").output.split())
     Path("chain.toml").write_text(rule.format(97, "soon"))
     assert upgrade("--to=97.0.0 --stack=web.yaml --rules=chain.toml").status == 2

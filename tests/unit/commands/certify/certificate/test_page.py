@@ -192,6 +192,12 @@ def test_advice_unchecked_items_and_unknown_causes_are_in_every_output(certify: 
         assert text in CERTIFICATE_ADAPTER.dump_json(document).decode()
 
 
+def test_page_lists_the_working_load_balancers(certify: Certify) -> None:
+    trial = replace(PASSED_TRIAL, load_balancers=["ingress port 8080", "the VIP of <web>"])
+    assert "traffic after the restore: ingress port 8080, the VIP of &lt;web&gt;" in page.render(certify(trial))
+    assert "carried traffic" not in page.render(certify(PASSED_TRIAL))
+
+
 def test_page_shows_services_of_the_worst_trial_and_collapses_evidence(certify: Certify) -> None:
     bad = replace(FAILED_TRIAL, services=[BeforeAfter("<web>", "3/3", "2/3", ok=False)])
     good = replace(PASSED_TRIAL, services=[BeforeAfter("<web>", "3/3", "3/3", ok=True)])

@@ -20,11 +20,20 @@ def check_with_advice(rule_set: RuleSet, target: str, check_version: Callable[[s
         advised = max(fixes, key=parse_version)
         remaining = list(check_version(advised))
 
+    earliest = max(_list_fixes(rule_set, checks, target), key=parse_version, default=target)
+
     def add_advice(check: Check) -> Check:
+        advice = check.advice
+        if earliest != advised:
+            advice = message(
+                "Docker {version} also fixes this, but has another known risk. {advice}",
+                version=earliest,
+                advice=advice,
+            )
         text = message(
             "Use Docker {version} instead, which has the known fixes for what was checked. {advice}",
             version=advised,
-            advice=check.advice,
+            advice=advice,
         )
         return replace(check, advice=text, risk=check.risk and replace(check.risk, advised_version=advised))
 
