@@ -280,6 +280,33 @@ def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock
     assert recovery.discovery_time_text == "not begun, tasks run: more than 200 s"
 
 
+STALLED = line("data store lock held too long - transferring leadership")
+DROPPED = line("task restart transaction failed: raft proposal dropped")
+
+
+def test_writes_that_the_workaround_lost_break_the_lab(swarm, fake_clock) -> None:
+    swarm.interface_removal_helps = False
+    swarm.reject_tasks_on("manager2")
+    swarm.logs["manager1"] = f"{STALLED}\n{DROPPED}"
+    with pytest.raises(LabBroken, match="manager1 then dropped task updates"):
+        time_simulated_recovery(swarm, fake_clock)
+
+
+@pytest.mark.parametrize(
+    ("error", "log", "is_served"),
+    [
+        pytest.param("No such image", [STALLED, DROPPED], False, id="no workaround"),
+        pytest.param(NO_NETWORK, [DROPPED], False, id="no stall"),
+        pytest.param(NO_NETWORK, [STALLED, DROPPED], True, id="no harm"),
+    ],
+)
+def test_other_lost_writes_leave_the_verdict(swarm, fake_clock, error, log, is_served) -> None:
+    swarm.interface_removal_helps = is_served
+    swarm.reject_tasks_on("manager2", errors=[error])
+    swarm.logs["manager1"] = "\n".join(log)
+    assert time_simulated_recovery(swarm, fake_clock).is_served is is_served
+
+
 def test_other_task_errors_trigger_no_cleanup(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
     swarm.reject_tasks_on("worker1", errors=["No such image: nginx:latest"])
     recovery = time_simulated_recovery(swarm, fake_clock)

@@ -27,6 +27,7 @@ from swarmdrill._internal.observe.recovery.gossip import parse_gossip_joins
 from swarmdrill._internal.observe.recovery.rejections import (
     StaleInterfaceWatch,
     machines_stuck_with,
+    raise_if_workaround_lost_writes,
     read_probe_task_errors,
 )
 
@@ -262,7 +263,8 @@ class Recovery:
         """Wait for each phase in turn, and add the durations and the gossip joins to the trace.
 
         A phase that times out ends the wait and is stored in `unfinished_phase`. That is an observation, not an error;
-        the lab's health is checked before any verdict. Raises LabBroken if a machine is unreachable.
+        the lab's health is checked before any verdict. Raises LabBroken if a machine is unreachable, or if the
+        workaround itself kept the tasks from running.
         """
         waits: Mapping[RecoveryPhase, Callable[[], object]] = {
             RecoveryPhase.ELECT: self._cluster.leader,  # waits until there is one
@@ -311,17 +313,24 @@ class Recovery:
     def _wait_running(self) -> ProbeSuccess:
         """Wait until every machine runs a task. Apply the workaround to engines that cannot create its network."""
         cluster, service = self._cluster, self._service
+        before_workaround = None
         for _attempt in range(UNLOCK_ATTEMPTS if self.unlock_again else 1):  # only an unlock can fail repeatedly
             with suppress(ConditionNotMet):  # raised at the timeout, or earlier if `give_up` finds a stuck engine
                 return service.wait_running(cluster, STUCK_SECONDS, give_up=StaleInterfaceWatch(cluster, service))
             stuck = self._record_stuck_machines()
             if not stuck:  # neither bug is the cause, so the workaround cannot help
                 break
+            before_workaround = before_workaround or cluster.mark_logs()
             stuck_networks.remove_stale_interfaces(cluster, stuck)  # the workaround
             if self.unlock_again:
                 self.unlock_again(stuck)
             cluster.wait_ready()
-        return service.wait_running(cluster)  # a last wait, whose timeout is not suppressed
+        try:
+            return service.wait_running(cluster)  # a last wait, whose timeout is not suppressed
+        except ConditionNotMet:
+            if before_workaround:
+                raise_if_workaround_lost_writes(before_workaround.read_all())
+            raise
 
     def _record_stuck_machines(self) -> tuple[Machine, ...]:
         """Record and return the machines that need the workaround now, for either bug."""
