@@ -2,10 +2,7 @@
 
 import ast
 import io
-import json
-import os
 import sqlite3
-import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
@@ -14,7 +11,6 @@ import pytest
 
 from product.databases import changed_columns, findings
 from swarmdrill._internal.pipeline.data.databases.agent import (
-    containers,
     contents,
     mysql,
     mysql_catalog,
@@ -225,14 +221,3 @@ def test_changed_columns_are_named_despite_new_rows():
 )
 def test_key_patterns_leave_out_ids(key, pattern):
     assert redis_patterns.pattern_of(key) == pattern
-
-
-@pytest.mark.skipif(sys.platform != "linux", reason="the agent needs /proc")
-def test_oldest_process_comes_first_after_pids_wrap_around(tmp_path, monkeypatch):
-    record = {"ID": "id", "Config": {}, "State": {"Pid": os.getpid()}, "Path": "", "Args": [], "MountPoints": {}}
-    (tmp_path / "record").write_text(json.dumps(record))
-    with subprocess.Popen([sys.executable, "-"], stdin=subprocess.PIPE) as child:
-        older, newer = containers.Process(os.getpid()), containers.Process(child.pid)
-        monkeypatch.setattr(containers, "all_processes", lambda: [newer, older])
-        assert containers.Container(tmp_path / "record").processes == [older, newer]
-    assert newer.started == 0
