@@ -161,6 +161,15 @@ def test_matching_query_excuses_missing_files_only_if_they_were_replaced(replace
 
 
 @pytest.mark.parametrize(
+    ("moment", "causes"), [("restore", ["data-changed"]), ("application", []), (None, [])], ids=str
+)
+def test_matching_query_does_not_excuse_a_file_that_was_missing_and_generated_again(moment, causes):
+    key = FileGroup(kind="file", content="other", rewritten=True, replaced=True, moment=moment)
+    checkpoint = after_restore(file_groups=(MARKER, RESTORED_FILES, key), query=QUERY)
+    assert [each.cause for each in checkpoint.assess().failures] == causes
+
+
+@pytest.mark.parametrize(
     "surviving_nodes", [NO_DISASTER_YET, NOTHING_SURVIVED], ids=["after a backup", "after the restore"]
 )
 @pytest.mark.parametrize(

@@ -204,8 +204,7 @@ def _apply_stronger_evidence(
     is_copy = not original.server or any(each.kind == "marker" and each.content == "same" for each in groups)
     if is_copy and is_confirmed_by_query(store, original, baseline, now):
         groups = [
-            replace(each, content="other", busy=True) if each.replaced and damage_kind(each) else each
-            for each in groups
+            replace(each, content="other", busy=True) if _is_replaced_by_application(each) else each for each in groups
         ]
         few_later = {each for each in groups if each.replaced and each.moment == "application" and each.count <= FEW}
         groups = [replace(each, is_usual=True) if each in few_later else each for each in groups]
@@ -213,6 +212,12 @@ def _apply_stronger_evidence(
     if _is_age_known(store, groups, original, baseline, now) or baseline.data.ignores_marker:
         groups = [each for each in groups if each.kind != "marker" or each.content == "same"]
     return replace(copy, files={**copy.files, original.machine: tuple(groups)})
+
+
+def _is_replaced_by_application(group: FileGroup) -> bool:
+    """Whether a query may excuse these files. A key or a configuration that had to be generated anew is lost."""
+    was_not_restored = group.moment == "restore" and not group.database and not group.server
+    return group.replaced and bool(damage_kind(group)) and not was_not_restored
 
 
 def _is_age_known(
