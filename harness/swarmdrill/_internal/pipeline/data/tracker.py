@@ -22,7 +22,6 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.control_model import Control
 from swarmdrill._internal.judge.data import compare_store, count_files, damage_kind
 from swarmdrill._internal.judge.data_model import (
-    ANY_SLOT,
     MARKER_FILE,
     ON_SHARE,
     DataBaseline,
@@ -66,6 +65,11 @@ from swarmdrill._internal.pipeline.data.restore_record import RestoreRecord
 from swarmdrill._internal.pipeline.data.restored_copies import Original
 from swarmdrill._internal.pipeline.data.restored_data import RestoredData
 from swarmdrill._internal.pipeline.data.store_archives import LabCopy
+from swarmdrill._internal.pipeline.data.trivial_queries import (
+    have_only_backups_survived,
+    mark_trivial_queries,
+    may_read_copy,
+)
 from swarmdrill._internal.pipeline.data.unused_stores import mark_unused_stores
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.drill_file import CustomName
@@ -373,17 +377,12 @@ class DataTracker:
                         "with data.seed, and list each database in data.databases."
                     )
                 )
-        queries = {
-            key: replace(old, trivial=_is_trivial_query(key, current[key], assessed, self._unseeded_results))
-            for key, old in assessed.queries.items()
-        }
-        recovered = [key for key in queries if queries[key].trivial and self._is_recovered_by_stack(key, assessed)]
-        queries |= {key: replace(queries[key], trivial=False) for key in recovered}
-        services = sorted({queries[key].service for key in recovered})
-        self.notes = [
-            message("{service} recovered its data before the restore began", service=each) for each in services
-        ]
-        return replace(assessed, queries=queries)
+        wiped = {name for name, _ in self._wiped_places}
+        only_backups_survived = not self._damage and have_only_backups_survived(assessed, self._declared, wiped)
+        assessed, self.notes = mark_trivial_queries(
+            assessed, current, self._unseeded_results, only_backups_survived=only_backups_survived
+        )
+        return assessed
 
     def _describe_databases_for_restore(self, roles: MachineRoles, new_names: Mapping[str, str]) -> None:
         """Note what the disaster did to each database, and which services may write to it."""
@@ -450,23 +449,6 @@ class DataTracker:
             *self.databases.name_differing_keys(checkpoint),
         ]
 
-    def _is_recovered_by_stack(self, query_key: str, data: DataBaseline) -> bool:
-        """Whether a query that matches before the restore reads seeded data, which only a backup can have kept."""
-        if self._damage or _is_trivial_query(query_key, None, data, self._unseeded_results):
-            return False
-        keep = self._declared.drill.drill.keep
-        writable = {each.name for each in self._declared.mounts if not each.read_only}
-
-        def may_have_kept_it(store: Store) -> bool:
-            holds_backups = any(PurePosixPath(store.path).is_relative_to(path) for path in keep)
-            holds_backups |= store.name in self._declared.kept_volumes
-            holds_no_data = store.kind == "bind" and (store.name not in writable or bool(store.unsupported))
-            is_wiped = any(name == store.name for name, _ in self._wiped_places)
-            is_destroyed = bool(data.destroyed_copies(store)) and store.name not in (data.survived or {})
-            return not (holds_backups or holds_no_data or is_wiped or is_destroyed)
-
-        return not any(map(may_have_kept_it, data.stores))
-
     def _assess_survival(
         self, store: Store, original: NodeCopy, roles: MachineRoles, changed_queries: Collection[QueryResult]
     ) -> bool:
@@ -502,7 +484,7 @@ class DataTracker:
         # `compare` excuses writes after `tasks_created_at` as the application's. With infinity, none is excused.
         scan = replace(self._latest_scans[store.name, machine], tasks_created_at=math.inf)
         file_groups = self._compare_copy(scan).files.get(machine, ())  # files that were changing anyway are excused
-        has_changed_query = any(_may_read_copy(query, store, machine) for query in changed_queries)
+        has_changed_query = any(may_read_copy(query, store, machine) for query in changed_queries)
         return (
             has_changed_query or (store.name, machine) in self._damaged_databases or any(map(damage_kind, file_groups))
         )
@@ -625,28 +607,6 @@ class DataTracker:
         is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)
         is_backup_destination = is_in_keep and not drill.strict and not is_checked_bind
         return is_backup_destination or (count_files(file_groups) > 0 and not any(map(damage_kind, file_groups)))
-
-
-def _may_read_copy(query: QueryResult, store: Store, machine: str) -> bool:
-    """Whether a query may read this copy. With `ANY_SLOT` it reads over the network, so from any machine."""
-    may_read_store = query.covers(store) or store.name in query.candidates  # set if its task mounts several stores
-    return may_read_store and (store.location(query.machine) == machine or query.slot == ANY_SLOT)
-
-
-def _is_trivial_query(
-    key: str, before_restore: QueryResult | None, data: DataBaseline, unseeded_results: Mapping[str, QueryResult] | None
-) -> bool:
-    """Whether a query proves nothing, because it prints the same when its data is destroyed or not yet seeded."""
-    original = data.queries[key]
-    destroyed = [(store, copy.machine) for store in data.stores for copy in data.destroyed_copies(store)]
-    if before_restore and before_restore.status == 0:
-        if not matches_baseline(original, before_restore):
-            return False  # the disaster changed the output
-        if any(_may_read_copy(original, store, machine) for store, machine in destroyed):
-            return True  # the output is the same although its data is gone
-    # The disaster gave no evidence either way, so compare with the output before the drill wrote any data.
-    baseline = Baseline(Observation({}), data=data)  # only a wrapper for `find_counterpart`
-    return unseeded_results is None or matches_baseline(original, find_counterpart(key, unseeded_results, baseline))
 
 
 @contextmanager
