@@ -73,6 +73,16 @@ def test_in_debian_mounts_githubs_summary_file(checkout: Path) -> None:
     assert "--env GITHUB_STEP_SUMMARY --volume /some/summary:/some/summary" in output[0]
 
 
+def test_in_debian_passes_the_hosts_enforced_apparmor_profiles(checkout: Path) -> None:
+    for program, mode in (("mosquitto", "enforce"), ("redis", "complain")):
+        profile = checkout / "policy/profiles" / program
+        profile.mkdir(parents=True)
+        for name, text in {"name": program, "attach": f"/usr/sbin/{program}", "mode": mode}.items():
+            (profile / name).write_text(f"{text}\n")
+    _, output = run_script(checkout, "in-debian", "true", _APPARMOR_DIRECTORY=str(checkout))
+    assert "--env _APPARMOR_PROFILES=mosquitto /usr/sbin/mosquitto  --env" in output[0]
+
+
 def test_in_debian_returns_the_commands_exit_status(checkout: Path) -> None:
     status, _ = run_script(checkout, "in-debian", "swarmdrill", "drill", DOCKER_STATUS="2")
     assert status == 2
