@@ -1,4 +1,4 @@
-"""Run doctor, setup, certify and the GitHub action in a QEMU guest with Debian 13's kernel. Needs root.
+"""Run doctor, setup, certify, the GitHub action and the launcher in a QEMU guest with Debian 13's kernel. Needs root.
 
 Exit status: 0 passed, 1 a step failed, 2 this host cannot run it, 3 the guest broke.
 """

@@ -5,15 +5,31 @@ import json
 import re
 from pathlib import Path
 
+from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.lab.machines.build import sandbox
 
+DATA_ROOT = "var/lib/docker"
 
-def add_image(root: Path, reference: str, tree: Path, config: str) -> None:
-    """Add `tree` as a single-layer image to the system in `root`, with `config` as its JSON run configuration.
+
+def export_image(name: str, target: Path) -> str:
+    """Unpack an image of this host into `target`, and return its JSON run configuration."""
+    host, archive = this_host(), target.with_suffix(".tar")
+    container = host.docker("create", name, "true")
+    try:
+        sandbox.run(host.docker_command("export", f"--output={archive}", container))
+    finally:
+        host.docker("rm", "--volumes", container)
+    target.mkdir()
+    sandbox.run(["tar", "--numeric-owner", "-C", str(target), "-xf", str(archive)])
+    archive.unlink()
+    return host.docker("image", "inspect", "--format={{json .Config}}", name)
+
+
+def add_image(data: Path, reference: str, tree: Path, config: str) -> str:
+    """Add `tree` as a single-layer image to a data root, and return its id. `config` is its JSON run configuration.
 
     The image can be run but not saved, because the layer's id is not the digest of an archive.
     """
-    data = root / "var/lib/docker"
     layer = hashlib.sha256(reference.encode()).hexdigest()
     link = layer[:26].upper()
     layers = {"type": "layers", "diff_ids": [f"sha256:{layer}"]}
@@ -36,3 +52,4 @@ def add_image(root: Path, reference: str, tree: Path, config: str) -> None:
     sandbox.run(["cp", "--archive", "--link", str(tree), str(data / f"overlay2/{layer}/diff")])
     (data / "overlay2/l").mkdir(exist_ok=True)
     (data / "overlay2/l" / link).symlink_to(f"../{layer}/diff")
+    return image

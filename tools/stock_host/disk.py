@@ -9,7 +9,8 @@ import tomllib
 from pathlib import Path
 
 from fresh.machine import REPOSITORY
-from stock_host.data_root import add_image
+from stock_host import launcher
+from stock_host.data_root import DATA_ROOT, add_image, export_image
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.lab.machines.build import box, releases, rootfs, sandbox
@@ -48,6 +49,12 @@ printf '[global]\\nno-index = true\\nfind-links = /srv/wheels\\n' > /etc/pip.con
 python3 -m venv {VENV}
 {VENV}/bin/pip install --quiet "$@"
 """
+_CLONE = f"""
+cp -r {SOURCE} {launcher.CLONE}
+python3 -m compileall -q {launcher.CLONE}/harness
+chown -R user: {launcher.CLONE}
+ln -s {launcher.CLONE}/container/swarmdrill /usr/local/bin
+"""
 # The action's container has none of these.
 _HOST_ONLY = ("usr/lib/modules", "usr/sbin/modprobe", "usr/sbin/apparmor_parser")
 
@@ -58,17 +65,18 @@ def build(directory: Path) -> None:
     base = _base(directory)
     with sandbox.build_lock() as scratch, trace.phase("build the guest's disk"):
         root, container, node_root = scratch / "root", scratch / "container", scratch / "node"
-        _export(node, node_root)
+        node_config = export_image(node, node_root)
         sandbox.run(["cp", "--archive", "--link", str(base), str(root)])
         copy = 'mkdir "$2" && cd "$1" && git ls-files -z | xargs -0 cp --parents --target-directory="$2"'
         sandbox.run(["sh", "-c", copy, "sh", str(REPOSITORY), f"{root}{SOURCE}"])
         _chroot(root, f"cp -r {SOURCE} /tmp/source; {VENV}/bin/pip install --quiet /tmp/source; rm -r /tmp/source")
         sandbox.run(["cp", "--archive", "--link", str(root), str(container)])
-        for each in (root, container):
-            add_image(each, node, node_root, this_host().docker("inspect", "--format={{json .Config}}", node))
+        _chroot(root, _CLONE)
+        for data in (root / DATA_ROOT, container / DATA_ROOT, launcher.install(root, scratch)):
+            add_image(data, node, node_root, node_config)
         sandbox.run(["rm", "-r", *(str(container / each) for each in _HOST_ONLY)])
         configuration = {"Env": ENVIRONMENT, "Labels": {"swarmdrill.installed": "true"}}
-        add_image(root, ACTION_IMAGE, container, json.dumps(configuration))
+        add_image(root / DATA_ROOT, ACTION_IMAGE, container, json.dumps(configuration))
         (directory / "disk").unlink(missing_ok=True)
         options = ("-q", "-t", "ext4", "-O", "^has_journal", "-d", str(root))
         sandbox.run(["mke2fs", *options, str(directory / "disk"), "24G"])
@@ -104,14 +112,3 @@ def _base(directory: Path) -> Path:
 def _chroot(root: Path, script: str, *arguments: str) -> None:
     clean = ("/usr/bin/env", "-i", "PATH=/usr/sbin:/usr/bin")
     sandbox.run(["chroot", str(root), *clean, "sh", "-euc", script, "sh", *arguments])
-
-
-def _export(name: str, target: Path) -> None:
-    host, archive = this_host(), target.with_suffix(".tar")
-    container = host.docker("create", name)
-    try:
-        sandbox.run(host.docker_command("export", f"--output={archive}", container))
-    finally:
-        host.docker("rm", container)
-    target.mkdir()
-    sandbox.run(["tar", "--numeric-owner", "-C", str(target), "-xf", str(archive)])

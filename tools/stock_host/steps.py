@@ -12,6 +12,7 @@ import yaml
 from nightly.composite_action import expand
 from stock_host.disk import ACTION_IMAGE, SOURCE
 from stock_host.guest import Guest
+from stock_host.launcher import CLONE, name_for
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE, read_recordings
@@ -20,6 +21,8 @@ MODULES = ("br_netfilter", "ip_vs")
 # The state of a host with Docker 27.3 or later after a reboot. `modprobe --remove` would take docker0 with it.
 _UNLOAD = "for name in xt_ipvs ip_vs_rr ip_vs br_netfilter; do test ! -e /sys/module/$name || sudo rmmod $name; done"
 _NOT_LOADED = "test ! -e /sys/module/br_netfilter; test ! -e /sys/module/ip_vs"
+# Makes `swarmdrill` the link to the launcher.
+_USE_LAUNCHER = "PATH=/usr/local/bin:/usr/bin"
 
 
 class Unexpected(Exception):
@@ -112,9 +115,75 @@ def action(session: Session) -> None:
     session.run("grep -x verdict=restores output; test -s summary; test -O action/reports/certificate.json")
 
 
+def tutorial_fails(session: Session) -> None:
+    """through the launcher, the tutorial's flawed backup loses a role"""
+    output = _run_tutorial(session, "swarmdrill certify", ExitStatus.FAILED, "restores-with-losses")
+    for text in ("role shop is missing", "[database-differs]", "pg_dump saves no roles"):
+        _expect(text in output, f"the result lacks `{text}`")
+
+
+def tutorial_passes(session: Session) -> None:
+    """through the launcher, the tutorial's fixed backup restores"""
+    output = _run_tutorial(session, "cp fixed/*.sh .; swarmdrill certify", ExitStatus.GOOD, "restores")
+    _expect("500 of 500 rows match" in output, "the rows were not compared")
+
+
+def _run_tutorial(session: Session, script: str, status: ExitStatus, verdict: str) -> str:
+    """Run a script in a new copy of the tutorial, check what it leaves, and return its output as one line."""
+    name = session.reports.name
+    _prepare_launcher(session)
+    session.prepare(f"rm -rf {name}; cp -r {CLONE}/examples/tutorial {name}")
+    try:
+        output = session.run(f"{_USE_LAUNCHER}; cd {name}; {script}", status)
+        session.run("docker container inspect --format={{.HostConfig.Privileged}} " + name_for(CLONE) + " | grep true")
+    finally:
+        session.guest.fetch(f"{name}/reports", session.reports)
+    found = json.loads((session.reports / "certificate.json").read_bytes())["verdict"]
+    _expect(found == verdict, f"the verdict is {found}")
+    _expect(not session.run(f"find {name} {CLONE} ! -user user"), "some files do not belong to the user")
+    session.run("; ".join(f"test -e /sys/module/{each}" for each in MODULES))
+    return " ".join(output.split())
+
+
+def apparmor(session: Session) -> None:
+    """the launcher and in-debian report a conflicting AppArmor profile, and their advice works"""
+    _prepare_launcher(session)
+    session.prepare(f"{SOURCE}/tools/stock_host/conflict.sh")
+    check = f"{_USE_LAUNCHER}; cd conflict; swarmdrill certify --check"
+    advice = _profile_advice(session.run(check))
+    _expect(set(advice) == {"mosquitto"}, f"the launcher warns of {sorted(advice)}")
+    start = f"{_USE_LAUNCHER}; swarmdrill --exec docker run --rm --network=none local/mosquitto:1"
+    _expect("mosquitto.conf': Permission denied" in session.run(start, 1), "the profile does not confine the service")
+
+    # On a hosted runner, in-debian unloads MySQL's profile itself.
+    runner = f"RUNNER_ENVIRONMENT=github-hosted DEBIAN_IMAGE={name_for(CLONE)} DRILLED_REPOSITORY=$PWD"
+    reported = _profile_advice(session.run(f"cd conflict; {runner} {SOURCE}/examples/ci/in-debian true"))
+    _expect(reported == advice, f"in-debian warns of {sorted(reported)}")
+
+    session.run(f"{advice['mosquitto']}; {start}")
+    _expect(not _profile_advice(session.run(check)), "the launcher warns of a profile that is not loaded")
+
+
+def _profile_advice(output: str) -> dict[str, str]:
+    """Return the command that each warning about an AppArmor profile suggests, by program."""
+    return dict(re.findall(r"AppArmor profile for (\w+) .*? run: (sudo \S+ \S+ \S+)", " ".join(output.split())))
+
+
+def _prepare_launcher(session: Session) -> None:
+    """Start Docker. The launcher loads the modules when its engine starts, so unload them unless that is running."""
+    session.prepare(
+        "sudo systemctl start docker\n"
+        "docker info --format='cgroup v{{.CgroupVersion}} {{.SecurityOptions}}' | grep 'v2 .*apparmor'\n"
+        f'test "$(docker ps --quiet)" || {{ {_UNLOAD}; {_NOT_LOADED}; }}'
+    )
+
+
 def _expect(holds: object, otherwise: str) -> None:
     if not holds:
         raise Unexpected(otherwise)
 
 
-STEPS: Mapping[str, Callable[[Session], None]] = {each.__name__: each for each in (doctor, setup, certify, action)}
+STEPS: Mapping[str, Callable[[Session], None]] = {
+    each.__name__.replace("_", "-"): each
+    for each in (doctor, setup, certify, action, tutorial_fails, tutorial_passes, apparmor)
+}
