@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmdrill._internal.base.messages import quoted
+from swarmdrill._internal.commands.certify.advice.shares import advise_on_store
 from swarmdrill._internal.commands.certify.certificate.answers import disaster_rows
 from swarmdrill._internal.commands.certify.certificate.document import DisasterResult
 from swarmdrill._internal.commands.certify.lost_files import trace_lost_files
@@ -95,3 +96,22 @@ def test_blame_for_lost_files_needs_evidence(tmp_path, case):
     assert traced.at_fault == expected
     assert traced.advice.startswith("Make the restore put") == (expected == "restore")
     assert traced.text.endswith("the lost data is not in the backup") == (expected == "backup")
+
+
+@pytest.mark.parametrize(("in_other_store", "expected"), [(b"photo", ""), (b"notes", "restore")])
+def test_the_same_content_from_another_store_does_not_blame_the_restore(tmp_path, in_other_store, expected):
+    (download := tmp_path / "download").write_bytes(tar_of({"new.tgz": COMPLETE}))
+    backup = MachineBackup("worker1", (BackupFile("/new.tgz", 1, 0, "new"),), download, ())
+    stores = {
+        "volume a": StoreChecksums(checksums(b"photo"), checksums(b"photo")),
+        "volume b": StoreChecksums(checksums(), checksums(in_other_store)),
+    }
+    loss = Reason(Cause.DATA_MISSING, quoted("seen"), subject="volume a")
+    (traced,) = trace_lost_files([loss], stores, [backup], is_whole_backup=True)
+    assert traced.at_fault == expected
+
+
+@pytest.mark.parametrize("squashes_root", [True, False])
+def test_advice_names_root_squashing_only_on_such_a_share(squashes_root):
+    advice = advise_on_store(Reason(Cause.DATA_MISSING, quoted("seen")), squashes_root=squashes_root)
+    assert ("squashes root" in advice) == squashes_root

@@ -68,7 +68,9 @@ def trace_lost_files(
         is_traceable = finding.cause in _FILE_LOSSES and finding.subject in stores and not finding.at_fault
         lost = stores[finding.subject].lost if is_traceable else frozenset()
         unsaved = lost - {each.checksum for each in saved}
-        if lost and lost <= paths_by_checksum.keys():
+        # The backup may have a content only because another store has it too.
+        only_here = lost.difference(*(each.ever_seen for name, each in stores.items() if name != finding.subject))
+        if only_here and lost <= paths_by_checksum.keys():
             paths = sorted({paths_by_checksum[each] for each in lost})[:_MAX_PATHS]
             evidence = message("the lost files are in the backup, in {paths:,}", paths=paths)
             text = join_messages([finding.text, evidence])

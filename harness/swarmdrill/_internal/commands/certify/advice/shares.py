@@ -16,6 +16,10 @@ _MISSED_SHARE = message(
     " only while a container on that node uses it, and options such as --one-file-system skip a share "
     "below the given path."
 )
+_SQUASHED = message(
+    "This share squashes root, so root on a node can neither read private files nor set owners. Back it up and "
+    "restore it on the file server (`on: client`) or as the files' owner, and let a read error fail the backup."
+)
 
 
 def advise_on_shares(
@@ -34,16 +38,20 @@ def advise_on_shares(
     explained = {*DATA_CAUSES, Cause.STEP_FAILED} if has_no_backup else set()
     if any(path in errors for path in lost_backups):
         explained.add(Cause.STEP_FAILED)
+    squashed = {each.name for each in context.declared.share_plan.shares if each.root_squash}
     for finding in findings:
         if finding.cause in explained and finding.at_fault != "backup":  # that one came before the disaster
             yield replace(finding, at_fault="backup", specific_advice=_LOST_BACKUP)
         elif finding.subject in stores:
-            yield replace(finding, specific_advice=advise_on_store(finding))
+            advice = advise_on_store(finding, squashes_root=stores[finding.subject].share in squashed)
+            yield replace(finding, specific_advice=advice)
         else:
             yield finding
 
 
-def advise_on_store(finding: Reason) -> Message | None:
+def advise_on_store(finding: Reason, *, squashes_root: bool = False) -> Message | None:
+    if squashes_root and finding.cause in (Cause.DATA_MISSING, Cause.DATA_WRONG_OWNER):
+        return message("{first} {second}", first=_SQUASHED, second=finding.advice)
     if finding.cause is Cause.DATA_WRONG_NODE and not finding.specific_advice:
         return message(
             "That task uses its node's own disk. Mount the share before Docker starts, and create a volume with its "
