@@ -66,6 +66,7 @@ END
 upgrade() {
     cp -rT examples/guides/upgrade ~/upgrade
     cd ~/upgrade
+    echo '    ulimits: {nofile: 8192}' >> compose.yaml
     exits_with 0 swarmdrill upgrade --from=26.1.5 --to=28.5.2 --managers=1 --stack=compose.yaml
     grep '"verdict": "go"' reports/upgrade.json
 }
