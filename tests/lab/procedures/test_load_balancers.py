@@ -1,4 +1,4 @@
-"""On VMs, which have IPVS, a drill notices a dead VIP or ingress port."""
+"""On VMs, which have IPVS and NFS, a drill notices a dead VIP or ingress port, and files that root cannot read."""
 
 import json
 
