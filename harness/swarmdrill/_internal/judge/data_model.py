@@ -26,7 +26,8 @@ ANY_SLOT = "any"  # the slot (replica number) of a query that reads over the net
 Content = Literal["same", "absent", "earlier", "emptied", "shrunk", "shorter", "other", "returned"]
 # `snapshot`: a known server's data came back in other files; `old-snapshot`: those predate the last backup.
 # `new-set`: the tasks use new files beside those that they used before. `unopened`: a known server uses no files.
-Layout = Literal["same", "snapshot", "old-snapshot", "new-set", "unopened"]
+# `unread`: the lab could not see which files the tasks use, before the backup or now.
+Layout = Literal["same", "snapshot", "old-snapshot", "new-set", "unopened", "unread"]
 
 
 @dataclass(frozen=True)
@@ -48,6 +49,7 @@ class Store:
     share: str = ""  # the name of the share that holds it; empty if each node has a copy of its own
     never_ran: tuple[str, ...] = ()  # the services that would write to it, but did not run even before the backup
     is_unsearched: bool = False  # the search for databases in it failed
+    refused_logins: tuple[str, ...] = ()  # the services whose unlisted databases in it refused the lab's login
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"

@@ -153,6 +153,7 @@ class DatabaseState:
     skipped: Mapping[str, Text] = field(default_factory=dict)  # by check or object: why it was not checked
     is_replica: bool = False
     lost_integrity_check: Text = field(default="", kw_only=True)  # why it cannot run, if it did before the backup
+    no_integrity_check: Text = field(default="", kw_only=True)  # why it shows nothing now, whatever it did before
     is_demoted: bool = False  # it was a primary and is a replica, but no replica was seen to take its place
     unchanged_seconds: float = 0.0  # since the last reading of the restore, if that had the same contents
     left_objects: tuple[Text, ...] = ()  # the disaster added them, and the restore has not removed them

@@ -166,8 +166,9 @@ def list_ignored(checkpoints: Sequence[Checkpoint]) -> Iterator[Message]:
 def list_accepted_copies(checkpoints: Sequence[Checkpoint]) -> Iterator[Message]:
     """Yield an assumption for each copy of a running database's files that drill.yaml declares safe."""
     for checkpoint in checkpoints[-1:]:
-        for each in checkpoint.baseline.data.databases.values():
-            if (each.copied_by or each.unwatched) and each.accepted_copy:
+        for comparison in compare_databases(checkpoint.baseline, checkpoint.observation):
+            each = comparison.database
+            if (each.copied_by or each.unwatched or comparison.state.no_integrity_check) and each.accepted_copy:
                 yield message(
                     "assumes that the files of {name} are copied safely: {method}",
                     name=str(each),

@@ -1,6 +1,6 @@
 """Decide the result for a store (a volume or bind mount) by the order of evidence (docs/evidence/method.md)."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
@@ -224,13 +224,42 @@ def _later_changes_are_unexplained(evidence: Evidence) -> str:
     return next(filter(None, (explain_doubt(each, evidence.all_parts) for each in evidence.parts)), "")
 
 
-def _was_loaded_from_dump(evidence: Evidence, comparison: DatabaseComparison) -> bool:
-    """Return whether the running server created all its files itself, so that the restore used no copy of them."""
-    place = evidence.store.name, evidence.store.location(comparison.state.machine)
+def _database_refused_login(evidence: Evidence) -> str:
+    if evidence.includes_warnings and (services := evidence.store.refused_logins):
+        return message("The database of {names:,} refused the lab's login, so it was not checked", names=services)
+    return ""
+
+
+def _database_may_be_corrupt(evidence: Evidence) -> str:
+    """Rows can match although an index is corrupt, and an unlisted database may not have been read at all."""
+    # The manual leaves a database that the lab cannot read to the user's query.
+    includes_unlisted = evidence.includes_warnings and not all(map(evidence.is_queried, evidence.destroyed))
+    for each in () if _database_doubt(evidence) else evidence.databases:
+        database, why = each.database, each.unread_reason or each.state.no_integrity_check
+        is_sound = database.accepted_copy or _was_loaded_from_dump(evidence, each) or _has_same_files(evidence, each)
+        if why and not is_sound and (database.is_listed or includes_unlisted):
+            return message("The integrity of {name} could not be checked: {why}", name=str(database), why=why)
+    return ""
+
+
+def _files_beside(evidence: Evidence, comparison: DatabaseComparison) -> list[FileGroup]:
+    """Return all files of the copy that holds a database, including the database's own."""
+    place = evidence.store.name, evidence.store.location(comparison.state.machine or comparison.database.machine)
     copies = (
         [each for each in evidence.now.data.copies if (each.store, each.machine) == place] if evidence.now.data else []
     )
-    groups = [group for each in copies for group in each.files.get(evidence.location_of(comparison), ())]
+    return [group for each in copies for group in each.files.get(evidence.location_of(comparison), ())]
+
+
+def _has_same_files(evidence: Evidence, comparison: DatabaseComparison) -> bool:
+    """Return whether an idle database's files came back byte for byte."""
+    own = [each for each in _files_beside(evidence, comparison) if each.database and each.kind == "file"]
+    return bool(own) and all(each.content == "same" and not each.busy for each in own)
+
+
+def _was_loaded_from_dump(evidence: Evidence, comparison: DatabaseComparison) -> bool:
+    """Return whether the running server created all its files itself, so that the restore used no copy of them."""
+    groups = _files_beside(evidence, comparison)
     has_copied_files = any(each.database and each.kind == "file" and each.inherited for each in groups)
     has_marker = any(each.kind == "marker" and each.content != "absent" for each in groups)
     return comparison.database.has_server and bool(groups) and not has_copied_files and not has_marker
@@ -346,10 +375,25 @@ ORDER_OF_EVIDENCE: Sequence[tuple[Callable[[Evidence], str], Coverage]] = (
     (_later_changes_are_unexplained, Coverage.NOT_CHECKED),
     (_files_arrived_late, Coverage.NOT_CHECKED),
     (_application_may_hide_a_loss, Coverage.NOT_CHECKED),
+    (_database_refused_login, Coverage.NOT_CHECKED),
+    (_database_may_be_corrupt, Coverage.NOT_CHECKED),
     (_users_data_is_back, Coverage.RESTORED),
     (_only_the_marker_can_tell, Coverage.RESTORED),
     (_nothing_can_tell, Coverage.NOT_CHECKED),
 )
+_ADVICE_BY_RULE: Mapping[Callable[[Evidence], str], Message] = {
+    _service_never_ran: message("Make the service start in the lab. The certificate has its task's error."),
+    _database_was_copied_live: message("Recipe: {pages:,}", pages=["docs/recipes.md"]),
+    _files_arrived_late: message(
+        "Scale the service to 0 and wait for its tasks to stop on all nodes before you restore its files or "
+        "swap their directory, or read them through the application in data.queries."
+    ),
+    _database_refused_login: message("Add the service to data.databases, and set its `admin` account there."),
+    _database_may_be_corrupt: message(
+        "See what the check needs: docs/database-engines.md#limits. If it cannot work, name a safe method in "
+        "accept_copy for a listed database, or read an unlisted one in data.queries."
+    ),
+}
 
 
 def weigh(evidence: Evidence) -> tuple[Coverage, str]:
@@ -380,15 +424,8 @@ def advise_on_doubt(evidence: Evidence) -> Message | None:
             "Check that the backup has everything that the application reads as it starts, such as an index or a lock "
             "file. Only if you can lose the deleted data for good, list it under `ignore`."
         )
-    if rule is _service_never_ran:
-        return message("Make the service start in the lab. The certificate has its task's error.")
-    if rule is _database_was_copied_live:
-        return message("Recipe: {pages:,}", pages=["docs/recipes.md"])
-    if rule is _files_arrived_late:
-        return message(
-            "Scale the service to 0 and wait for its tasks to stop on all nodes before you restore its files or "
-            "swap their directory, or read them through the application in data.queries."
-        )
+    if rule in _ADVICE_BY_RULE:
+        return _ADVICE_BY_RULE[rule]
     contents = (each.required_contents for each in evidence.databases if each.required_contents)
     if rule is _application_may_hide_a_loss or any(count_rows(each, Fate.UNPROVEN) for each in contents):
         return message("Scale the application to 0 before the restore, and start it only when all data is back.")

@@ -101,5 +101,7 @@ def describe_layout(copy: NodeCopy, original: NodeCopy) -> str:
             return message("Its files are back, but its service now uses a new set of files beside them")
         case "unopened":
             return message("Its files are back, but {server} has not opened them", server=original.server)
+        case "unread":
+            return message("Its files are back, but the lab could not read whether its tasks use them")
         case _:
             return ""

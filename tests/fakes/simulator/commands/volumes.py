@@ -4,6 +4,7 @@ import json
 import re
 import time
 from collections.abc import Iterator
+from typing import Any
 
 from fakes.simulator.daemon import Daemon
 from fakes.simulator.files import File
@@ -18,6 +19,7 @@ class VolumeFiles:
 
     def __init__(self, world: Simulation) -> None:
         self.error = ""  # replaces every listing
+        self.open_files: list[str] = []  # those that each task holds open
         self._created_at: dict[str, dict[str, float]] = {name: {} for name in world.daemons}
         self._modified_at: dict[tuple[str, bytes], float] = {}  # by path and content
         self._dated: dict[str, dict[str, File]] = {}  # each machine's files at its last command
@@ -41,6 +43,8 @@ class VolumeFiles:
         request, daemon = json.loads(command.stdin), command.daemon
         if request["wipe"]:
             return None
+        if request.get("in_task"):
+            return "".join(f"# ok{self._describe_use(request, root)}\n" for root in request["paths"])
         for root in request["paths"] if request["damage"] else ():
             for name in (request["damage"][0], request["marker"]):
                 daemon.files.remove(f"{root}/{name}")
@@ -49,17 +53,20 @@ class VolumeFiles:
             if root in daemon.files:
                 daemon.files.write(f"{root}/{request['marker']}", File.of(text))
         self._date_files(daemon)
-        return "".join(
-            f"{line}\n" for root in request["paths"] for line in self._lines(daemon, root, request["marker"])
-        )
+        return "".join(f"{line}\n" for root in request["paths"] for line in self._lines(daemon, root, request))
 
-    def _lines(self, daemon: Daemon, root: str, marker: str) -> Iterator[str]:
+    def _describe_use(self, request: dict[str, Any], root: str) -> str:
+        open_files = self.open_files if any(request["pids"].get(root, ())) else []
+        use = {"time": time.time(), "programs": [], "open": open_files, "ignored": {}}
+        return f"\t{json.dumps(use)}" if "programs" in request else ""
+
+    def _lines(self, daemon: Daemon, root: str, request: dict[str, Any]) -> Iterator[str]:
         if self.error or root not in daemon.files:
             yield f"# {self.error or 'absent'}"
             return
-        yield from ("# ok", ". directory 0:0/755 - 0 0 0 -")
+        yield from (f"# ok{self._describe_use(request, root)}", ". directory 0:0/755 - 0 0 0 -")
         for name, file in sorted(daemon.files.below(root).items()):
-            path, kind = f"{root}/{name}", "marker" if name == marker else "file"
+            path, kind = f"{root}/{name}", "marker" if name == request["marker"] else "file"
             times = f"{self._modified_at[path, file.content]} {self._created_at[daemon.name][path]}"
             family = re.sub("[0-9]+", "0", name)
             yield f"{name} {kind} 0:0/{file.mode} {file.digest} {file.size} {times} {family}\t{name}"

@@ -12,6 +12,7 @@ import pytest
 
 from fakes.simulator.commands.database import FakeDatabase
 from fakes.simulator.commands.project import DATABASE, USERS_QUERY, simulated_project
+from fakes.simulator.commands.shares import Shares
 from fakes.simulator.commands.volumes import VolumeFiles
 from fakes.simulator.daemon import volume_path
 from fakes.simulator.docker.client import Refused
@@ -26,6 +27,7 @@ from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
 PACKAGES = tuple(f"swarmdrill._internal.{name}" for name in ("pipeline.data", "pipeline.control"))
 VOLUME, BACKUP = volume_path("app_data"), "/root/data"
+SHARE = "/srv/share"
 RESTORE = f"""spoil-backup
 docker service scale app_db=0
 rm -rf {VOLUME} && cp -a {BACKUP} {VOLUME}
@@ -52,11 +54,18 @@ def list_no_other_files(command):
 
 
 class Drill:
-    """A good procedure for a volume's files, for a query or for a database."""
+    """A good procedure for a volume's files, for a share, for a query or for a database."""
+
+    directory, service = VOLUME, DATABASE
 
     def __init__(self, project, kind):
         self.project, self.files, self.readings = project, project.world.daemons["manager1"].files, {}
         self.volumes, self.database = VolumeFiles(project.world), None
+        self.volumes.open_files = ["users"]
+        self.settings = {
+            "backup": [{"run": f"rm -rf {BACKUP} && cp -a {VOLUME} {BACKUP}"}],
+            "restore": [{"run": RESTORE}],
+        }
         project.handlers.reply("spoil-backup|finish")
         if kind == "database":
             self._add_database()
@@ -66,12 +75,31 @@ class Drill:
             self._add_database()
             seed = [{"run": f"add-order\necho alice > {VOLUME}/users"}]
             self.data = {"volumes": ["data"], "seed": seed}
+        elif kind == "share":
+            self._use_share()
         else:
             self.data = {"volumes": ["data"]} if kind == "files" else {"queries": [USERS_QUERY]}
             self.data["seed"] = [{"run": f"echo alice > {VOLUME}/users\necho picture > {VOLUME}/photo"}]
 
+    def _use_share(self):
+        self.shares, data = Shares(self.project), f"{SHARE}/data"
+        self.files, self.directory = self.shares.files, data
+        self.service = DATABASE | {"volumes": [{"type": "bind", "source": data, "target": "/data"}]}
+        self.data = {"binds": [data], "seed": [{"run": "add-user"}]}
+        self.project.handlers.perform("add-user", lambda _: self.files.write(f"{data}/users", File.of("alice")))
+        self.settings = {
+            "lab": {"shares": [SHARE]},
+            "backup": [{"run": f"rm -rf {BACKUP} && cp -a {data} {BACKUP}", "on": "client"}],
+            "restore": [
+                {"run": "docker service scale app_db=0"},
+                {"run": f"rm -rf {data} && cp -a {BACKUP} {data}", "on": "client"},
+                {"run": "docker service scale app_db=1\nfinish"},
+            ],
+        }
+
     def _add_database(self):
         self.database, read = FakeDatabase(self.project), remote.read
+        self.names_files = True  # even without a login
 
         def read_on_node(machine, request, rows_file):
             try:
@@ -79,6 +107,10 @@ class Drill:
             except LabBroken:
                 return Reading(problem="unsupported", detail="the reader failed")
             reading = read(machine, request, rows_file)
+            if reading.problem:
+                return Reading(
+                    reading.problem, "refused", directory="/data", files=reading.files if self.names_files else []
+                )
             if "integrity" in reading.skipped:
                 reading.corrupt = []
             return reading
@@ -101,9 +133,8 @@ class Drill:
 
         project = self.project
         project.handlers.add(".*", intercept)
-        project.write_stack({"db": DATABASE})
-        steps = {"backup": [{"run": f"rm -rf {BACKUP} && cp -a {VOLUME} {BACKUP}"}], "restore": [{"run": RESTORE}]}
-        project.write_drill(steps | {"data": self.data, "disasters": ["volumes-lost"]})
+        project.write_stack({"db": self.service})
+        project.write_drill(self.settings | {"data": self.data, "disasters": ["volumes-lost"]})
         loaded = read_drill(project.directory / "drill.yaml")
         request = DrillRequest(loaded, {"app": read_compose(project.directory / "compose.yaml", {})})
         try:
@@ -121,8 +152,35 @@ def copy_live(drill):
     drill.database.copy_report = CopyReport("tar", written=True)
 
 
+def corrupt(drill):
+    drill.at("finish", lambda: drill.database.reading.update(corrupt=["index a"]))
+
+
+def use_other_files(drill):
+    def start_afresh():
+        drill.files.write(f"{drill.directory}/others", File.of("nobody"))
+        drill.volumes.open_files = ["others"]
+
+    drill.at("finish", start_afresh)
+
+
+def refuse_login(drill, *, names_files):
+    drill.database.reading["problem"], drill.names_files = "denied", names_files
+
+
+def hide_open_files(drill, files):
+    """Fail the reading of a share's tasks while they hold these files open."""
+
+    def answer(command):
+        is_hidden = json.loads(command.stdin).get("in_task") and drill.volumes.open_files == files
+        return "# input/output error\n" if is_hidden else None
+
+    drill.project.handlers.add("volume-files", answer)
+
+
 FLAWS = {
     "files": {
+        "other files in use": use_other_files,
         "missing file": lambda drill: drill.at("spoil-backup", lambda: drill.files.remove(f"{BACKUP}/photo")),
         "deleted after the start": lambda drill: drill.at("finish", lambda: drill.files.remove(f"{VOLUME}/photo")),
     },
@@ -136,10 +194,14 @@ FLAWS = {
         "torn": lambda drill: drill.spoil_database(
             lambda content: [each.append(10**12) for each in content["writes"][1:]]
         ),
-        "corrupt": lambda drill: drill.at("finish", lambda: drill.database.reading.update(corrupt=["index a"])),
+        "corrupt": corrupt,
         "live copy": copy_live,
     },
-    "unlisted database": {"live copy": copy_live},
+    "unlisted database": {"live copy": copy_live, "corrupt": corrupt},
+    "share": {
+        "other files in use": use_other_files,
+        "local directory": lambda drill: drill.at("finish", lambda: drill.shares.mount_states.update(manager1="local")),
+    },
 }
 # Only the control sees the first, and only the search and the watch see the second. The others run nightly.
 SUBTLEST_FLAWS = {("files", "deleted after the start"), ("unlisted database", "live copy")}
@@ -152,6 +214,19 @@ REPORTED_DATABASE_FAILURES = {
     "watch": lambda drill: setattr(drill.database, "copy_report", CopyReport(skipped="no fanotify")),
     "writer": lambda drill: setattr(drill.database, "refusal", "no fanotify"),
     "integrity": lambda drill: drill.at("finish", lambda: drill.database.reading.update(skipped={"integrity": "busy"})),
+    "integrity, always": lambda drill: drill.database.reading.update(skipped={"integrity": "no amcheck"}),
+}
+REPORTED_FAILURES_BY_KIND = {
+    "database": REPORTED_DATABASE_FAILURES,
+    "unlisted database": {
+        **REPORTED_DATABASE_FAILURES,
+        "login": lambda drill: refuse_login(drill, names_files=True),
+        "login, with unknown files": lambda drill: refuse_login(drill, names_files=False),
+    },
+    "share": {
+        "open files before": lambda drill: hide_open_files(drill, ["users"]),
+        "open files afterwards": lambda drill: hide_open_files(drill, ["others"]),
+    },
 }
 
 
@@ -174,7 +249,7 @@ def run(fake_time, tmp_path):
 
 @pytest.mark.parametrize("kind", FLAWS)
 def test_no_reported_failure_hides_a_flaw(run, kind):
-    failures = REPORTED_FAILURES | (REPORTED_DATABASE_FAILURES if "database" in kind else {})
+    failures = REPORTED_FAILURES | REPORTED_FAILURES_BY_KIND.get(kind, {})
     assert run(kind)[0] == PASS
     pairs = [(flaw, failure) for flaw in FLAWS[kind] for failure in failures]
     assert [

@@ -176,6 +176,20 @@ def test_what_never_worked_is_not_checked(drill):
     assert all(each in drill.not_checked for each in ("no privilege", "table odd", "no amcheck", "cannot create"))
 
 
+@pytest.mark.parametrize(
+    ("entry", "result"), [({}, ["unknown", "data-not-proven"]), ({"accept_copy": "stopped server"}, [PASS])]
+)
+def test_copied_files_need_an_integrity_check_or_an_assumption(drill, entry, result):
+    drill.database.reading = {"skipped": {"integrity": "no amcheck"}}
+    assert drill.run(entry, strict=True) == result
+    assert any("stopped server" in each for each in drill.outcome.assumptions) is bool(entry)
+
+
+def test_a_refused_login_only_warns_for_an_unlisted_database(drill):
+    drill.database.reading = {"problem": "denied", "detail": "wrong password"}
+    assert drill.run(data=UNLISTED, strict=True) == [PASS, "data-not-proven"]
+
+
 def test_a_database_that_cannot_be_opened_is_a_usage_error(drill):
     drill.database.reading = {"problem": "denied", "detail": "wrong password"}
     with pytest.raises(UsageProblem, match=r"wrong password.*Set admin\.user"):

@@ -39,6 +39,8 @@ def _find_snapshot(reference: ReferenceManifests, scan: Scan) -> Layout | None:
 
 
 def _compare_open_files(reference: ReferenceManifests, scan: Scan) -> Layout:
+    if reference.use.is_partial or scan.use.is_partial:
+        return "unread"
     before, now = (_select_data_files(reference.use, each) for each in (reference.use, scan.use))
     if not before or {*map(_without_numbers, before)} & {*map(_without_numbers, now)}:
         return "same"

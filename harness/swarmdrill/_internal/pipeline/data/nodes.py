@@ -90,7 +90,7 @@ class Scanner:
     def _scan_shares(self, cluster: Cluster, client: Machine, stores_to_mark: Collection[str] | None) -> list[Scan]:
         """Read the stores with the users of all nodes. A node whose task bypasses the share gets an empty copy."""
         by_node = cluster.on_each(partial(self._find_share_users, cluster.lab.id), cluster.machines)
-        uses = [each for on_node in by_node.values() for each in on_node]
+        uses = [each for on_node in by_node.values() for each in on_node or ()]
         users: dict[Store, list[RunningContainer]] = {each: [] for each in self.stores}
         strays: dict[tuple[str, str], set[str]] = {}  # services, by store and node
         for store, task, state in uses:
@@ -103,7 +103,7 @@ class Scanner:
             states = [
                 state for store, task, state in uses if store.name == scan.copy.store and task.id in scan.owner_ids
             ]
-            use = scan.use
+            use = replace(scan.use, is_partial=True) if None in by_node.values() else scan.use
             for store, task, _ in uses:
                 if store.name == scan.copy.store and task.id in scan.owner_ids and scan.manifest:
                     use = use.with_task(self._read_use_of_share(cluster.machine(task.machine), store, task))
@@ -123,10 +123,12 @@ class Scanner:
         # A directory of its own, because the node's local stores are read at the same time.
         with suppress(LabBroken), TemporaryDirectory() as directory:  # other checks report the node
             results = run_volume_files_script(node, [*pids], Path(directory), pids=pids, with_use=True, in_task=True)
-            return StoreUse.parse(results[mount.target][0].partition("\t")[2])
-        return StoreUse()
+            if details := results[mount.target][0].partition("\t")[2]:
+                return StoreUse.parse(details)
+        return StoreUse(is_partial=True)
 
-    def _find_share_users(self, lab_id: str, node: Machine) -> list[tuple[Store, RunningContainer, MountState]]:
+    def _find_share_users(self, lab_id: str, node: Machine) -> list[tuple[Store, RunningContainer, MountState]] | None:
+        """Return the tasks on a node that mount the stores; None if they could not be read."""
         with suppress(LabBroken, ConditionNotMet):  # other checks report the node, and the share is readable without it
             mounts = {
                 (store, task): TaskMount(self._details_of(task.id).pid, mount.target, store.path)
@@ -136,7 +138,7 @@ class Scanner:
             }
             states = classify_mounts(node, lab_id, [*mounts.values()])
             return [(store, task, state) for (store, task), state in zip(mounts, states, strict=True)]
-        return []
+        return None
 
     def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
         """Read the stores on a machine (an anonymous volume only where its task runs). Errors go into the scans.
@@ -187,7 +189,8 @@ class Scanner:
         for store, path in paths.items():
             status, manifest = results[path] if store.compares_files else ("ok", None)
             status, _, details = status.partition("\t")
-            use = StoreUse.parse(details)
+            are_inspected = all(id_ in self._details_by_container for id_ in owner_ids[store])
+            use = replace(StoreUse.parse(details), is_partial=not are_inspected)
             copy = _describe_copy(machine, store, users[store], status)
             yield Scan(
                 copy=replace(copy, server=use.server, ignored=use.ignored),

@@ -19,6 +19,7 @@ class StoreUse:
     ignored: Mapping[str, int] = field(default_factory=dict)  # the number of files, by pattern of `data.ignore`
     known: OtherServer | None = None
     directory: str = ""  # that server's data directory, with a final slash; empty for the whole store
+    is_partial: bool = False  # a task or a node could not be read
 
     @classmethod
     def parse(cls, text: str) -> "StoreUse":
@@ -36,7 +37,11 @@ class StoreUse:
         """Add what a node sees of one task that uses this store on a share."""
         source = task if task.known else self
         return replace(
-            self, open_paths=self.open_paths | task.open_paths, known=source.known, directory=source.directory
+            self,
+            open_paths=self.open_paths | task.open_paths,
+            known=source.known,
+            directory=source.directory,
+            is_partial=self.is_partial or task.is_partial,
         )
 
     @property

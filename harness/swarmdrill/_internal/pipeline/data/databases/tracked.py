@@ -256,6 +256,7 @@ class TrackedDatabase:
             skipped["usable"] = message("It failed even before the backup: {why}", why=self.first.unusable)
         for name in self.first.corrupt:
             skipped[name] = message("It failed the integrity check even before the backup")
+        unchecked = (skipped[name] for name in ("integrity", *reading.corrupt) if name in skipped)
         return DatabaseState(
             machine=task.machine,
             problem=reading.problem,
@@ -267,6 +268,7 @@ class TrackedDatabase:
             unusable="" if self.first.unusable else reading.unusable,
             skipped=skipped,
             is_replica=reading.replica,
+            no_integrity_check="" if reading.replica else next(unchecked, ""),
             lost_integrity_check=""
             if "integrity" in self.first.skipped or reading.replica
             else skipped.get("integrity", ""),

@@ -108,10 +108,14 @@ class DatabaseTracker:
             name for each in self._declared.data.queries for name in self._declared.resolve_services(each.service)
         }
         holding_listed = set[str]()
+        refusing: dict[str, set[str]] = defaultdict(set)  # services, by store name
         for database in self._open_all(cluster):
             found, first = database.found, database.first
             own_files = discovery.locate_files(found.task, first.files, stores)
-            if first.problem == "unsupported" and not first.files:
+            if first.problem == "denied":  # some servers name their files only after a login
+                for store in own_files or discovery.locate_files(found.task, [first.directory], stores):
+                    refusing[store].add(found.task.service)
+            elif first.problem in ("unsupported", "unavailable") and not first.files:
                 self._unsearched.add(found.task.service)
             is_queried_server = not found.sqlite and (found.task.service in queried or bool(first.problem))
             if not (found.is_listed or is_queried_server or listed_stores & own_files.keys()):
@@ -134,7 +138,12 @@ class DatabaseTracker:
                 holding_listed.update(own_files)
         unsearched = [each.name for each in self._declared.mounts if each.service in self._unsearched]
         return tuple(
-            replace(each, has_database=each.name in holding_listed, is_unsearched=matches_any_name(each, unsearched))
+            replace(
+                each,
+                has_database=each.name in holding_listed,
+                is_unsearched=matches_any_name(each, unsearched),
+                refused_logins=tuple(sorted(refusing[each.name])),
+            )
             for each in stores
         )
 

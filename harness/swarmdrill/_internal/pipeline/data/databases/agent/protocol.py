@@ -155,7 +155,7 @@ class Reading:
     corrupt: list[str] = field(default_factory=list)  # the objects that fail the engine's check, or are unreadable
     unusable: str = ""  # why the application's account could not log in or write
     # What was requested but could not be checked, and why.
-    # A key is `integrity`, `usable`, `accounts`, `definitions` or an object.
+    # A key is `integrity`, `checksum`, `usable`, `accounts`, `definitions` or an object.
     skipped: dict[str, str] = field(default_factory=dict)
 
     def could_not_read(self, name: str) -> bool:

@@ -211,7 +211,8 @@ class Redis(Server[Client]):
         if info.get("cluster_enabled") != "1":
             reading.writes = self._read_writes()
         if collector.request.integrity and self._config("rdbchecksum") == "no":
-            reading.skipped["integrity"] = "rdbchecksum is off, so the server does not check what it loads"
+            # Not `integrity`: the server has no structure that the comparison of all keys would miss.
+            reading.skipped["checksum"] = "rdbchecksum is off, so the server does not check what it loads"
         if collector.request.contents:
             self._read_contents(collector)
 
