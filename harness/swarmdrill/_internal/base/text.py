@@ -8,9 +8,11 @@ from itertools import accumulate
 # An ASCII word or one other letter, with any space and opening marks before it. It also keeps the closing marks and
 # small kana after it, because no line may begin with those (JIS X 4051).
 _UNBREAKABLE_PIECE = r" ?[(「]*(?:[!-~]+|.)[、。」):ーァィゥェォッャュョっゃゅょ]*"
-_TERMINAL_CODE = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")
-# Sequences that set a title or a link, or choose a character set.
-_OTHER_SEQUENCE = re.compile(r"\x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\)|\x1b[()][0-~]")
+_TERMINAL_CODE = re.compile(
+    r"\x1b\[[0-?]*[ -/]*[@-~]"  # colours and most cursor movements
+    r"|\x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\)"  # a title or a link
+    r"|\x1b[()][0-~]|\x1b[78=>M]"  # a character set; the saved cursor, the keypad's mode, a line up
+)
 _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 _CARRIAGE_RETURN = re.compile(r"\r+\n?")
 
@@ -52,7 +54,7 @@ def collapse_whitespace(text: str) -> str:
 
 
 def strip_terminal_codes(text: str) -> str:
-    """Remove the sequences that set colours or move the cursor."""
+    """Remove the sequences that set colours, titles or links, or move the cursor."""
     return _TERMINAL_CODE.sub("", text)
 
 
@@ -61,8 +63,7 @@ def strip_control_characters(output: str) -> str:
 
     Redact afterwards, because this can join the parts of a secret.
     """
-    output = _OTHER_SEQUENCE.sub("", strip_terminal_codes(output))
-    return _CONTROL_CHARACTER.sub("", _CARRIAGE_RETURN.sub("\n", output))
+    return _CONTROL_CHARACTER.sub("", _CARRIAGE_RETURN.sub("\n", strip_terminal_codes(output)))
 
 
 def replace_between(page: str, begin_marker: str, end_marker: str, content: str) -> str:

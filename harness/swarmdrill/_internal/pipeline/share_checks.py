@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.base.messages import Message, message
@@ -45,8 +46,8 @@ def find_unused_shares(declared: DeclaredData) -> Iterator[Message]:
         if entry.volume or drill.drill.procedure or any(_overlap(path, each) for path in paths for each in used):
             continue
         scripts = (content.decode(errors="replace") for _, content in read_carried_files(drill))
-        texts = [str(drill.drill.model_dump(exclude={"lab"}, warnings=False)), *scripts]
-        if not any(re.search(rf"{re.escape(path)}(?![\w-])", text) for path in paths for text in texts):
+        texts = chain([str(drill.drill.model_dump(exclude={"lab"}, warnings=False))], scripts)
+        if not any(re.search(rf"{re.escape(path)}(?![\w-])", text) for text in texts for path in paths):
             warning = message(
                 "No mount, `keep` path or step names the share {name}. Check its spelling.", name=share.name
             )

@@ -3,6 +3,7 @@
 from collections.abc import Collection
 
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.replies import DaemonError, short_error
 from swarmdrill._internal.lab.workload.services import list_task_containers
@@ -24,8 +25,9 @@ def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str,
                 reply = machine.engine.docker(*argv, why=why, recorded=False)  # the output may be a secret
                 if reply.succeeded and probe.accepts_response(reply.stdout):
                     return "", True
-                failure = "returned unexpected output" if reply.succeeded else f"says {short_error(reply.stderr)}"
+                error = short_error(strip_control_characters(reply.stderr))
+                failure = "returned unexpected output" if reply.succeeded else f"says {error}"
                 last_error, has_run = f"{container.container_id[:12]} on {machine.name} {failure}", True
-        except DaemonError as error:
-            last_error = f"{machine.name} says {short_error(error.stderr)}"
+        except DaemonError as refusal:
+            last_error = f"{machine.name} says {short_error(refusal.stderr)}"
     return last_error, has_run

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import UsageProblem
@@ -129,8 +130,8 @@ def _plan_images(images: Mapping[str, str], sources: ImageSources) -> Adaptation
 
 def list_script_images(drill: LoadedDrill) -> set[str]:
     """Return each word of the restore's `docker run` commands as a tagged image. These are not from the backup."""
-    scripts = [step.run for step in drill.drill.restore]
-    scripts += (content.decode(errors="replace") for _, content in read_carried_files(drill))
+    carried = (content.decode(errors="replace") for _, content in read_carried_files(drill))
+    scripts = chain((step.run for step in drill.drill.restore), carried)
     commands = (each for script in scripts for each in re.findall(r"docker (?:container )?run (?:\\\n|.)*", script))
     return {canonical_image(word.strip("\"'")) for command in commands for word in command.split()}
 
