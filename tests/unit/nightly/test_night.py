@@ -201,6 +201,7 @@ class TestProfile:
         containers += ["fresh-wheel", "fresh-hosts", "stock-host"]
         containers += [
             "hosts",
+            "containerd-store",
             "lab",
             "browser",
             "procedures",
