@@ -376,8 +376,8 @@ def _describe_damage_kind(cause: Cause, groups: Sequence[FileGroup]) -> Iterator
     if number := sum(each.count for each in groups if each.kind == "directory"):
         yield message("{fault}: {number} of the directories", fault=fault, number=number)
     if any(each.kind == "marker" for each in groups):
-        yield message("{name}: {why}", name=fault, why=MARKER_FILE)
-    if access_changes := [each.access for each in (*files, *groups) if each.access]:
+        yield message("{fault}: {marker} (the drill's own file)", fault=fault, marker=MARKER_FILE)
+    if access_changes := [each.access for each in (*files, *groups) if each.access and not each.is_link]:
         old_access, new_access = access_changes[0]  # one example, of a file if possible
         yield message("{was} became {now}", was=old_access, now=new_access)
 

@@ -385,8 +385,9 @@ _ADVICE_BY_RULE: Mapping[Callable[[Evidence], str], Message] = {
     _service_never_ran: message("Make the service start in the lab. The certificate has its task's error."),
     _database_was_copied_live: message("Recipe: {pages:,}", pages=["docs/recipes.md"]),
     _files_arrived_late: message(
-        "Scale the service to 0 and wait for its tasks to stop on all nodes before you restore its files or "
-        "swap their directory, or read them through the application in data.queries."
+        "If the service uses new files without a restart, keep your procedure, and prove it: fetch a seeded "
+        "file through the application, in data.queries or in a probe with `contains`. Otherwise, scale it to "
+        "0 and wait for its tasks to stop on all nodes before you restore its files or swap their directory."
     ),
     _database_refused_login: message("Add the service to data.databases, and set its `admin` account there."),
     _database_may_be_corrupt: message(

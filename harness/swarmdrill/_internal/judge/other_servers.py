@@ -65,13 +65,15 @@ def explain_damage(
     elif finding.cause is Cause.DATA_MISSING and differs.endswith("."):  # the long explanation of a missing marker
         differs = message("{store} lacks the drill's marker file", store=str(store))
     text = message(
-        "{finding}. But its query matches ({names:,}). If you restore an export or a snapshot, remove the store from "
-        "{key}, and let the query read all your test data.",
-        finding=differs,
-        names=name_queries(store, baseline),
-        key=f"data.{store.kind}s",
+        "{finding}. But its query matches ({names:,}).", finding=differs, names=name_queries(store, baseline)
     )
-    return replace(finding, text=text, evidence=(text,)) if store.policy == "files" else finding
+    advice = message(
+        "If you restore an export or a snapshot, keep your procedure: remove the store from {key}, write to "
+        "it in data.change, and let the query read all your test data. If you restore its files: {advice}",
+        key=f"data.{store.kind}s",
+        advice=finding.advice,
+    )
+    return replace(finding, text=text, evidence=(text,), specific_advice=advice) if store.policy == "files" else finding
 
 
 def advise_on_loss(copy: NodeCopy, original: NodeCopy) -> Message | None:

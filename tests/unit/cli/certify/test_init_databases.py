@@ -125,6 +125,14 @@ def test_init_drafts_a_change_and_a_query_for_known_servers(capsys):
     assert "with shell: false" in capsys.readouterr().err
 
 
+def test_init_probes_prometheus_on_a_page_without_a_redirect():
+    metrics = "image: prom/prometheus, volumes: ['metrics:/prometheus'], ports: ['9090:9090']"
+    write_stack({"metrics": metrics, "web": "image: nginx, ports: ['8080:80']"})
+    assert main(["init"]) == 0
+    urls = {each.http for each in read_drill(Path("drill.yaml")).drill.probes}
+    assert urls == {"http://{node}:9090/-/ready", "http://{node}:8080/"}
+
+
 def test_init_warns_of_a_broker_whose_name_changes(capsys):
     settings = {
         "unnamed": "user: rabbitmq",

@@ -19,6 +19,7 @@ class OtherServer(BaseModel):
     images: re.Pattern[str]  # the end of an image's name, without its tag
     query: str  # for `data.queries`; without a `change`, it is only an outline
     change: str = ""  # for `data.change`
+    probe_path: str = "/"  # a page that answers without a redirect
     shell: bool = True  # its official image has one
     directories: re.Pattern[str] = _NOTHING  # the usual mount points of its data
     directory_setting: re.Pattern[str] = _NOTHING  # finds another directory in its command or variables

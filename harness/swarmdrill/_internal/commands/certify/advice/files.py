@@ -25,8 +25,9 @@ def advise_on_files(finding: Reason, checkpoint: Checkpoint) -> Message | None:
         )
     if all(each.is_link for each in damaged):
         return message(
-            "Only symbolic links differ. Copy them as links in the backup and in the restore, as `cp -a`, `rsync -a` "
-            "and `tar` do. If you can lose them for good, list them in data.ignore."
+            "Only symbolic links differ. Copy them as links in the backup and in the restore: `tar -h` and `cp "
+            "-L` turn them into files, and `find -type f` and `rsync -r` skip them. If you can lose them for "
+            "good, list them in data.ignore."
         )
     # The recipe copies files, which is wrong for a running server's own.
     may_have_server = baseline.data.has_query(store) or any(

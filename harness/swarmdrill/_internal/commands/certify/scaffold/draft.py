@@ -113,11 +113,11 @@ def is_data_path(path: str) -> bool:
     return not (is_system_path(path) or why_bind_unsupported(path) or path.endswith((".sock", ".socket")))
 
 
-def probe_for(published_port: int, target_port: int) -> dict[str, str]:
+def probe_for(published_port: int, target_port: int, path: str = "/") -> dict[str, str]:
     """Return an HTTP probe if the container's port is customary for HTTP, else a TCP probe."""
     # HTTPS ports get a TCP probe, because the service may lack a certificate in the lab.
     if target_port in _HTTP_PORTS:
-        return {"http": f"http://{{node}}:{published_port}/", "status": "baseline"}
+        return {"http": f"http://{{node}}:{published_port}{path}", "status": "baseline"}
     return {"tcp": f"{{node}}:{published_port}"}
 
 

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.certify.scaffold.databases import list_databases
 from swarmdrill._internal.commands.certify.scaffold.discovery import STACK_FILE_NAMES
 from swarmdrill._internal.commands.certify.scaffold.draft import Draft, data_section, is_data_path, probe_for
-from swarmdrill._internal.commands.certify.scaffold.server_checks import draft_server_checks
+from swarmdrill._internal.commands.certify.scaffold.server_checks import draft_server_checks, find_probe_paths
 from swarmdrill._internal.pipeline.request.compose_file import read_compose_yaml
 from swarmdrill._internal.pipeline.request.variables import VariableUse, choose_placeholders, find_uses, interpolate
 from swarmdrill._internal.pipeline.stacks import binds, checks, placement
@@ -230,6 +230,7 @@ def _fits_one_manager(stacks: Mapping[str, ResolvedStack]) -> bool:
 def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer) -> None:
     """Add a probe for each published TCP port of the long-running services, or a note on why a port has none."""
     probes = draft.sections["probes"]
+    paths = find_probe_paths(stack)
     seen_probes = {tuple(each.items()) for each in probes}  # hashable copies, to skip duplicates
     for name, service in stack.services.items():
         ports = [each for each in service.get("ports") or () if each.get("published") not in (None, 0, SSH_PORT)]
@@ -244,7 +245,7 @@ def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer)
             ports = [min(ports, key=lambda each: each["target"])]
             draft.notes.append(message("{name} publishes many ports, so only the lowest has a probe.", name=name))
         for port in ports:
-            probe = probe_for(port["published"], port["target"])
+            probe = probe_for(port["published"], port["target"], paths.get(name, "/"))
             key = tuple(probe.items())
             if key not in seen_probes:
                 seen_probes.add(key)

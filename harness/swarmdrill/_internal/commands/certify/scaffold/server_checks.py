@@ -35,6 +35,11 @@ def draft_server_checks(stacks: Mapping[str, ResolvedStack]) -> dict[str, list[d
     return {"change": changes, "queries": queries} if changes else {}
 
 
+def find_probe_paths(stack: ResolvedStack) -> dict[str, str]:
+    """Return the path to probe on each such server, by its service's name within the stack."""
+    return {service.key: server.probe_path for service, server in _list_servers({"": stack})}
+
+
 def describe_other_servers(stacks: Mapping[str, ResolvedStack]) -> Iterator[Message]:
     for service, server in _list_servers(stacks):
         if not server.change:
