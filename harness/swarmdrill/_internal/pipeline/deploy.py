@@ -21,6 +21,7 @@ from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, Deployment, DrillContext
 from swarmdrill._internal.pipeline.deployed_checks import require_shells
 from swarmdrill._internal.pipeline.execution import logins, network, prerequisites, provisioning, servers
+from swarmdrill._internal.pipeline.execution.images.loading import replaces_built_in
 from swarmdrill._internal.pipeline.execution.images.sharing import share_images
 from swarmdrill._internal.pipeline.execution.resource_limits import describe_unenforced_limits
 from swarmdrill._internal.pipeline.execution.steps import require_steps_succeeded
@@ -36,6 +37,7 @@ from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
 from swarmdrill._internal.pipeline.monitoring.canary import CANARY, CanaryObjects
 from swarmdrill._internal.pipeline.monitoring.monitor import DRILL_LABEL
 from swarmdrill._internal.pipeline.recovery import create_observer, record_baseline, wait_until_deployed
+from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 # Task errors that no retry fixes. The lookahead exempts unavailable nodes and ports in use, which may be temporary.
 _FAILS_ON_EVERY_NODE = re.compile(
@@ -209,5 +211,6 @@ def _create_probe_service(context: DrillContext, *, swarm_restarts_tasks: bool) 
         configs=mounted,
         restarted=swarm_restarts_tasks,
         labels={DRILL_LABEL: "probe"},
+        image=STAND_IN_IMAGE if replaces_built_in(context.request.stacks, context.cluster.lab) else "nginx",
     )
     return canaries

@@ -16,7 +16,12 @@ from swarmdrill._internal.lab.servers.shares import file_server, find_share, lis
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.execution.file_transfer import send_files
-from swarmdrill._internal.pipeline.execution.images.loading import LOAD_PURPOSE, collect_archives, load_archive
+from swarmdrill._internal.pipeline.execution.images.loading import (
+    LOAD_PURPOSE,
+    collect_archives,
+    load_archive,
+    needs_built_in_copy,
+)
 from swarmdrill._internal.pipeline.execution.supplied_images import tag_aliases
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
@@ -171,7 +176,7 @@ def load_images_and_volumes(
         # With --registry, a node boots without the built-in image. Stand-ins need it, and an isolated lab cannot pull.
         if (drill.drill.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
             node.run("load-workload", why=LOAD_PURPOSE, timeout=LOAD_SECONDS)  # loads WORKLOAD_IMAGE
-        if has_stand_ins:
+        if needs_built_in_copy(stacks, cluster.lab):
             node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=LOAD_PURPOSE).or_raise()
         for archive in archives:
             if node == publisher or not archive.is_for_lab_registry:

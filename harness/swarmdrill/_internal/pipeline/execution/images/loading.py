@@ -9,14 +9,16 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.isolation import gateway_address
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.machines.node_disks import image_load_error
+from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DockerCallFailed, Reply
 from swarmdrill._internal.lab.swarm.shell import CommandFailed
+from swarmdrill._internal.lab.workload.image_names import without_alias
 from swarmdrill._internal.pipeline.execution.images.exports import export_image, list_host_images
 from swarmdrill._internal.pipeline.execution.images.streams import sending_file
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
-from swarmdrill._internal.pipeline.stacks.images import pinned_tag
+from swarmdrill._internal.pipeline.stacks.images import canonical_image, pinned_tag
 
 LOAD_SECONDS = 300
 LOAD_PURPOSE = message("load the stack's images")
@@ -47,6 +49,18 @@ def collect_archives(
             archives.append(ImageArchive(file, image, is_for_lab_registry))
     own_files = dict.fromkeys(drill.image_archives)  # without duplicates
     return archives + [ImageArchive(file) for file in own_files if str(file) not in skipped_names]
+
+
+def needs_built_in_copy(stacks: Mapping[str, ComposeFile], lab: Lab) -> bool:
+    """Return whether the built-in image needs a second name, for stand-ins or because the user's takes its first."""
+    return any(stack.adaptation.stand_ins for stack in stacks.values()) or replaces_built_in(stacks, lab)
+
+
+def replaces_built_in(stacks: Mapping[str, ComposeFile], lab: Lab) -> bool:
+    adaptations = (each.adaptation for each in stacks.values())
+    services = (each.model["services"][key] for each in adaptations if each.model for key in each.supplied)
+    names = (without_alias(each["image"]) for each in services)
+    return WORKLOAD_IMAGE in map(canonical_image, names) and not lab.plan().registry
 
 
 def load_archive(archive: ImageArchive, node: Machine, lab: Lab) -> None:

@@ -26,6 +26,7 @@ from swarmdrill._internal.pipeline.execution.images.loading import (
     ImageArchive,
     collect_archives,
     load_archive,
+    needs_built_in_copy,
 )
 from swarmdrill._internal.pipeline.execution.images.streams import start_receiver
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
@@ -60,8 +61,7 @@ def share_images(drill: LoadedDrill, stacks: Mapping[str, ComposeFile], cluster:
     Raises LabBroken.
     """
     source, *others = cluster.machines
-    # Stand-ins need the built-in image, whose name one of the user's images may take.
-    if not others or any(stack.adaptation.stand_ins for stack in stacks.values()):
+    if not others or needs_built_in_copy(stacks, cluster.lab):
         return []
     archives = [each for each in collect_archives(drill, stacks, cluster.lab) if not each.is_for_lab_registry]
     total_bytes = sum(each.file.stat().st_size for each in archives if each.file.exists())
