@@ -32,7 +32,7 @@ def deliver_names(names: Sequence[Message], arguments: argparse.Namespace, setti
         return [*shown, message("the names could not be saved: {why}", why=problem)]
     if shown == lines:
         return [*shown, message("these names are also in {file}", file=file)]
-    return [*shown, message("all the names are in {file}; --show-names prints them", file=file)]
+    return [*shown, message("names and errors: {file}; --show-names prints them", file=file)]
 
 
 def _save(lines: Sequence[Message], settings: Settings) -> Path:

@@ -44,8 +44,9 @@ def describe_other_servers(stacks: Mapping[str, ResolvedStack]) -> Iterator[Mess
     for service, server in _list_servers(stacks):
         if not server.change:
             yield message(
-                "{name} runs {server}, whose contents swarmdrill cannot read. "
-                "Add a command that prints your test data to data.queries, along these lines: {query}",
+                "{name} runs {server}, whose contents swarmdrill cannot read. If you restore an export instead of its"
+                " files, remove its store from data.volumes or data.binds, and write to it in data.change. Add a "
+                "command that prints your test data to data.queries, along these lines: {query}",
                 name=service.name,
                 server=server.name,
                 query=server.query,
