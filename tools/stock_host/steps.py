@@ -156,7 +156,7 @@ def apparmor(session: Session) -> None:
     _expect("mosquitto.conf': Permission denied" in session.run(start, 1), "the profile does not confine the service")
 
     # On a hosted runner, in-debian unloads MySQL's profile itself.
-    runner = f"RUNNER_ENVIRONMENT=github-hosted DEBIAN_IMAGE={name_for(CLONE)} DRILLED_REPOSITORY=$PWD"
+    runner = f"RUNNER_ENVIRONMENT=github-hosted DEBIAN_IMAGE={ACTION_IMAGE} DRILLED_REPOSITORY=$PWD"
     reported = _profile_advice(session.run(f"cd conflict; {runner} {SOURCE}/examples/ci/in-debian true"))
     _expect(reported == advice, f"in-debian warns of {sorted(reported)}")
 
