@@ -167,12 +167,13 @@ def test_lost_files_behind_a_matching_query_get_advice_for_an_export(query):
 
 
 @pytest.mark.parametrize(
-    ("moment", "causes"), [("restore", ["data-changed"]), ("application", []), (None, [])], ids=str
+    ("moment", "status"),
+    [("restore", "lost"), ("before-handover", "not-checked"), ("application", "restored"), (None, "restored")],
 )
-def test_matching_query_does_not_excuse_a_file_that_was_missing_and_generated_again(moment, causes):
+def test_matching_query_does_not_excuse_a_file_that_was_missing_and_generated_again(moment, status):
     key = FileGroup(kind="file", content="other", rewritten=True, replaced=True, moment=moment)
     checkpoint = after_restore(file_groups=(MARKER, RESTORED_FILES, key), query=QUERY)
-    assert [each.cause for each in checkpoint.assess().failures] == causes
+    assert [each.status for each in build_coverage_table([checkpoint])] == [status]
 
 
 @pytest.mark.parametrize(

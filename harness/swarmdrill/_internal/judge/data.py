@@ -203,9 +203,7 @@ def _apply_stronger_evidence(
     # A known server also starts a new log in place of a lost one, so there the whole directory must have come back.
     is_copy = not original.server or any(each.kind == "marker" and each.content == "same" for each in groups)
     if is_copy and is_confirmed_by_query(store, original, baseline, now):
-        groups = [
-            replace(each, content="other", busy=True) if _is_replaced_by_application(each) else each for each in groups
-        ]
+        groups = [_excuse_by_query(each) for each in groups]
         few_later = {each for each in groups if each.replaced and each.moment == "application" and each.count <= FEW}
         groups = [replace(each, is_usual=True) if each in few_later else each for each in groups]
     # The marker decides only if nothing else shows which backup this is.
@@ -214,10 +212,14 @@ def _apply_stronger_evidence(
     return replace(copy, files={**copy.files, original.machine: tuple(groups)})
 
 
-def _is_replaced_by_application(group: FileGroup) -> bool:
-    """Whether a query may excuse these files. A key or a configuration that had to be generated anew is lost."""
-    was_not_restored = group.moment == "restore" and not group.database and not group.server
-    return group.replaced and bool(damage_kind(group)) and not was_not_restored
+def _excuse_by_query(group: FileGroup) -> FileGroup:
+    """Excuse files that the application replaced, unless it had to regenerate them, as with a lost key."""
+    if not group.replaced or not damage_kind(group):
+        return group
+    if group.database or group.server or group.moment not in ("restore", "before-handover"):
+        return replace(group, content="other", busy=True)
+    # A running application may have replaced them before the lab could read them, which leaves them not proven.
+    return replace(group, is_usual=True) if group.moment == "before-handover" else group
 
 
 def _is_age_known(
