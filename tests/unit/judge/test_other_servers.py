@@ -7,6 +7,7 @@ import pytest
 
 from nightly.databases.__main__ import RECORDINGS
 from nightly.databases.cases import cases
+from swarmdrill._internal.commands.certify.advice.files import advise_on_files
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.recording import read_recordings
@@ -56,3 +57,9 @@ def test_hidden_age_is_noted_unless_the_store_has_failed():
     notes = "\n".join(describe_ignored_files(read_restore("servers-lost")))
     assert "the age of the data in volume app_metrics-skip-head-ignored" in notes
     assert "stale" not in notes
+
+
+def test_a_regenerated_key_is_not_taken_for_an_export():
+    restore = read_restore("key-regenerated")
+    (loss,) = restore.assess().failures
+    assert "the application generated new ones. Back them up" in advise_on_files(loss, restore)

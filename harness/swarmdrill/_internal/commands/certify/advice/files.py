@@ -23,6 +23,13 @@ def advise_on_files(finding: Reason, checkpoint: Checkpoint) -> Message | None:
             "These files came back, and were deleted or changed afterwards. Check the commands that follow the copy, "
             "and what the application does as it starts. If you can lose them for good, list them in data.ignore."
         )
+    is_file_copy = any(each.content == "same" and each.inherited for each in groups)
+    if is_file_copy and all(each.rewritten and not each.inherited and each.moment == "restore" for each in damaged):
+        return message(
+            "The restore did not bring these files back, and the application generated new ones. Back them up: a "
+            "new key cannot read what the old one encrypted. If you can lose them for good, list them in "
+            "data.ignore."
+        )
     if all(each.is_link for each in damaged):
         return message(
             "Only symbolic links differ. Copy them as links in the backup and in the restore: `tar -h` and `cp "
