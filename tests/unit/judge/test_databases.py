@@ -9,6 +9,7 @@ restore. A finding is a `Reason`, and its id is its `cause`.
 """
 
 import gzip
+from dataclasses import replace
 
 import pytest
 
@@ -72,3 +73,24 @@ def test_replay_states_the_delay_of_the_one_service_that_waited_for_its_server()
     (recording,) = read_recordings(gzip.decompress((RECORDINGS / "proxy-excuses-loss.json.gz").read_bytes()))
     (delay,) = list_delays(recording.checkpoints)
     assert delay.startswith("assumes that app_impatient waits for app_slow to answer")
+
+
+@pytest.mark.parametrize(("primary", "status"), [({}, "restored"), ({"is_replica": True}, "not-checked")])
+def test_replica_without_an_integrity_check_relies_on_its_primary(primary, status):
+    (recording,) = read_recordings(gzip.decompress((RECORDINGS / "replica-resyncs-late.json.gz").read_bytes()))
+    *backups, restore = recording.checkpoints
+    data = restore.observation.data
+    states = {
+        key: replace(each, **({"no_integrity_check": "unavailable"} if each.is_replica else primary))
+        for key, each in data.databases.items()
+    }
+    # As if the files had been copied from the backup.
+    copies = [
+        replace(
+            copy, files={key: [replace(each, inherited=True) for each in files] for key, files in copy.files.items()}
+        )
+        for copy in data.copies
+    ]
+    observation = replace(restore.observation, data=replace(data, databases=states, copies=copies))
+    table = build_coverage_table([*backups, replace(restore, observation=observation)])
+    assert [each.status for each in table if each.name == "app_replica"] == [status]

@@ -237,9 +237,21 @@ def _database_may_be_corrupt(evidence: Evidence) -> str:
     for each in () if _database_doubt(evidence) else evidence.databases:
         database, why = each.database, each.unread_reason or each.state.no_integrity_check
         is_sound = database.accepted_copy or _was_loaded_from_dump(evidence, each) or _has_same_files(evidence, each)
-        if why and not is_sound and (database.is_listed or includes_unlisted):
+        if (
+            why
+            and not is_sound
+            and not _has_proven_primary(evidence, each)
+            and (database.is_listed or includes_unlisted)
+        ):
             return message("The integrity of {name} could not be checked: {why}", name=str(database), why=why)
     return ""
+
+
+def _has_proven_primary(evidence: Evidence, comparison: DatabaseComparison) -> bool:
+    """Return whether it is a replica that can be rebuilt from a restored primary."""
+    others = compare_databases(evidence.baseline, evidence.now) if comparison.state.is_replica else []
+    primaries = (each for each in others if each.database.has_server and not each.state.is_replica)
+    return any(each.database.engine == comparison.database.engine and each.is_proven for each in primaries)
 
 
 def _files_beside(evidence: Evidence, comparison: DatabaseComparison) -> list[FileGroup]:

@@ -185,6 +185,14 @@ def test_copied_files_need_an_integrity_check_or_an_assumption(drill, entry, res
     assert any("stopped server" in each for each in drill.outcome.assumptions) is bool(entry)
 
 
+@pytest.mark.parametrize(
+    ("skipped", "result"), [({"integrity": "no amcheck"}, ["unknown", "data-not-proven"]), ({}, [PASS])]
+)
+def test_copied_replica_without_its_primary_needs_an_integrity_check(drill, skipped, result):
+    drill.database.reading = {"replica": True, "skipped": skipped}
+    assert drill.run(strict=True) == result
+
+
 def test_a_refused_login_only_warns_for_an_unlisted_database(drill):
     drill.database.reading = {"problem": "denied", "detail": "wrong password"}
     assert drill.run(data=UNLISTED, strict=True) == [PASS, "data-not-proven"]

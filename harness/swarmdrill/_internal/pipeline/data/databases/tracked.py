@@ -268,7 +268,7 @@ class TrackedDatabase:
             unusable="" if self.first.unusable else reading.unusable,
             skipped=skipped,
             is_replica=reading.replica,
-            no_integrity_check="" if reading.replica else next(unchecked, ""),
+            no_integrity_check=next(unchecked, ""),
             lost_integrity_check=""
             if "integrity" in self.first.skipped or reading.replica
             else skipped.get("integrity", ""),
