@@ -25,9 +25,14 @@ def test_pull_error_is_a_permanent_task_error_like_a_missing_image(error, is_per
     assert is_permanent_task_error(error, nodes_differ=False) is is_permanent
 
 
-@pytest.mark.parametrize(("saved", "missing"), [(["blobs/a", "blobs/b"], []), (["blobs/b"], ["blobs/a"])])
+@pytest.mark.parametrize(
+    ("saved", "missing"), [(["a", "b", "config"], []), (["b", "config"], ["a"]), (["a", "b"], ["config"])]
+)
 def test_layer_that_docker_save_left_out_is_found(tmp_path, saved, missing):
-    files = {"manifest.json": json.dumps([{"Layers": ["blobs/a", "blobs/b"]}]).encode(), **dict.fromkeys(saved, b"")}
+    files = {
+        "manifest.json": json.dumps([{"Config": "config", "Layers": ["a", "b"]}]).encode(),
+        **dict.fromkeys(saved, b""),
+    }
     with tarfile.open(tmp_path / "image.tar", "w") as tar:
         for name, content in files.items():
             entry = tarfile.TarInfo(name)

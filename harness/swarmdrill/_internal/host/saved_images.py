@@ -11,7 +11,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 
 
 def find_missing_layers(archive: Path) -> list[str]:
-    """Return the layers that an archive's manifest lists and the archive lacks. The path may be a pipe.
+    """Return the layers and configurations that an archive lists and lacks. The path may be a pipe.
 
     An archive that cannot be listed is left to `docker load`, which knows more formats.
     """
@@ -23,7 +23,8 @@ def find_missing_layers(archive: Path) -> list[str]:
                 if name == "manifest.json" and member.isfile() and (manifest := tar.extractfile(member)):
                     images = json.load(manifest)
         layers = [layer for image in images or () for layer in image.get("Layers") or ()]
-        return [layer for layer in layers if posixpath.normpath(layer) not in names]
+        configs = [image["Config"] for image in images or () if image.get("Config")]
+        return [each for each in (*configs, *layers) if posixpath.normpath(each) not in names]
     return []
 
 
@@ -31,7 +32,7 @@ def explain_missing_layers(archive: Path, name: str) -> Message:
     """Return what to do about an incomplete archive; empty for any other. `name` is the image's or the file's."""
     if missing := find_missing_layers(archive):
         return message(
-            "{name}: `docker save` left out {count} of its layers. Docker's containerd image store does that to layers "
+            "{name}: `docker save` left out {count} of its files. Docker's containerd image store does that to layers "
             "that another image shares (moby#49473). Remove both images and pull this one again, or list a complete "
             "archive under `images`.",
             name=name,

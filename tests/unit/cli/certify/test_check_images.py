@@ -40,7 +40,7 @@ def check(tmp_path, monkeypatch, capsys):
     ("flaw", "status", "text"),
     [
         ({"architecture": "arm64"}, 0, "but the nodes are amd64"),
-        ({"layer": "absent"}, 2, "left out 1 of its layers"),
+        ({"layer": "absent"}, 2, "left out 1 of its files"),
         ({"image": f"app@sha256:{'a' * 64}"}, 2, "drops digests"),
         ({"image": "eclipse-mosquitto:2"}, 0, "AppArmor profile for mosquitto"),
     ],
