@@ -18,7 +18,7 @@ from swarmdrill._internal.reports.allure.session import build_categories
 
 # Relative to the state directory, where `swarmdrill setup` installs it.
 GENERATOR = Path("allure", "node_modules", ".bin", "allure")
-TIMEOUT_SECONDS = 120.0
+TIMEOUT_SECONDS = 120.0 * programs.HOST_TIMEOUT_SCALE
 # The title and the description say the same, and these would push the steps off the first screen.
 _REPEATED_LABELS = ("epic", "feature", "parentSuite")  # Allure needs "suite" and "severity" for its tree and badge
 
