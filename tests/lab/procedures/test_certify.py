@@ -1,18 +1,15 @@
 """`swarmdrill certify` on real labs: a drill.yaml with every key, one from `init`, a broken stack, and shards."""
 
-import hashlib
 import json
-import re
 import shutil
 import subprocess
-import tarfile
-from io import BytesIO
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from product.checkout import BIN, PROVIDER
+from product.host_programs import save_sleep_image
 from product.leftovers import leftovers
 from product.running import Product
 
@@ -34,26 +31,6 @@ def run_certify(product: Product, drill: Path, *options: str) -> tuple[int, str]
 
 def read_certificate(product: Product) -> Any:
     return json.loads((product.tmp_path / "reports" / "certificate.json").read_bytes())
-
-
-def save_sleep_image(to: Path) -> str:
-    """Write an image of this host's `sleep` as `docker save` would; return its id."""
-    program = shutil.which("sleep")
-    assert program
-    libraries = re.findall(r"/\S+", subprocess.run(["ldd", program], capture_output=True, text=True, check=True).stdout)
-    layer = BytesIO()
-    with tarfile.open(fileobj=layer, mode="w", dereference=True) as files:
-        for path in (program, *libraries):
-            files.add(path)
-    layers = {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer.getvalue()).hexdigest()}"]}
-    config = json.dumps({"os": "linux", "rootfs": layers, "config": {"Cmd": [program, "infinity"]}}).encode()
-    manifest = json.dumps([{"Config": "config.json", "RepoTags": ["sleeper:1"], "Layers": ["layer.tar"]}]).encode()
-    with tarfile.open(to, "w") as archive:
-        for name, content in {"layer.tar": layer.getvalue(), "config.json": config, "manifest.json": manifest}.items():
-            entry = tarfile.TarInfo(name)
-            entry.size = len(content)
-            archive.addfile(entry, BytesIO(content))
-    return f"sha256:{hashlib.sha256(config).hexdigest()}"
 
 
 def test_drill_with_every_key_passes_and_leaks_no_password(product: Product) -> None:

@@ -11,6 +11,8 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from product.checkout import PROVIDER
+from product.host_programs import save_sleep_image
+from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
 
@@ -134,3 +136,24 @@ def test_retries_start_clean_and_change_neither_certificate_nor_exit_code(tmp_pa
         assert terminal.process.wait() == 1
     certificate = json.loads((tmp_path / "reports" / "certificate.json").read_bytes())
     assert "objects-extra" in {each["id"] for each in certificate["reasons"]}
+
+
+@pytest.mark.nightly
+def test_users_own_nginx_does_not_replace_the_probes_image(tmp_path):
+    save_sleep_image(tmp_path / "nginx.tar", "nginx:latest", ["sh"])
+    (tmp_path / "compose.yaml").write_text("services: {web: {image: nginx, stop_grace_period: 1s}}")
+    drill = {"version": 1, "stack": "compose.yaml", "images": ["nginx.tar"], "disasters": ["stack-removed"]}
+    drill |= {"lab": {"managers": 1, "network": "isolated"}, "backup": [{"run": "false"}], "restore": [{"run": "true"}]}
+    (tmp_path / "drill.yaml").write_text(json.dumps(drill))
+    with paused_drill(tmp_path) as terminal:
+        assert "step-failed" in terminal.read()
+
+        stopped = "systemctl stop docker.socket docker && cd /var/lib/docker && {} && systemctl start docker"
+        drill["backup"] = [
+            {"service": "web", "run": "! command -v nginx"},
+            {"run": f"docker run --rm {STAND_IN_IMAGE} nginx -v"},
+            {"run": stopped.format("tar -cf /root/swarm.tar swarm")},
+        ]
+        drill["restore"] = [{"run": stopped.format("rm -r swarm && tar -xf /root/swarm.tar")}]
+        (tmp_path / "drill.yaml").write_text(json.dumps(drill))
+        assert "The retry passed" in terminal.choose("s")

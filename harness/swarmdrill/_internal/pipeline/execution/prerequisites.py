@@ -13,7 +13,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.servers.shares import file_server, find_share, list_shares, require_own
-from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
+from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.execution.file_transfer import send_files
 from swarmdrill._internal.pipeline.execution.images.loading import (
@@ -21,6 +21,7 @@ from swarmdrill._internal.pipeline.execution.images.loading import (
     collect_archives,
     load_archive,
     needs_built_in_copy,
+    tag_built_in_copy,
 )
 from swarmdrill._internal.pipeline.execution.supplied_images import tag_aliases
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
@@ -30,7 +31,6 @@ from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals,
 from swarmdrill._internal.pipeline.stacks.placement import EMULATED_LABEL_PREFIX
 from swarmdrill._internal.pipeline.stacks.resolved import section
 from swarmdrill._internal.pipeline.stacks.shares import SharedVolume, plan_shares
-from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 LOAD_SECONDS = 300
 PLACEHOLDER_CONTENT = "swarmdrill-placeholder"
@@ -177,7 +177,7 @@ def load_images_and_volumes(
         if (drill.drill.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
             node.run("load-workload", why=LOAD_PURPOSE, timeout=LOAD_SECONDS)  # loads WORKLOAD_IMAGE
         if needs_built_in_copy(stacks, cluster.lab):
-            node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=LOAD_PURPOSE).or_raise()
+            tag_built_in_copy(node)
         for archive in archives:
             if node == publisher or not archive.is_for_lab_registry:
                 load_archive(archive, node, cluster.lab)

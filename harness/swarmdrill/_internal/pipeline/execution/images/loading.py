@@ -19,6 +19,7 @@ from swarmdrill._internal.pipeline.execution.images.streams import sending_file
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.stacks.images import canonical_image, pinned_tag
+from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 LOAD_SECONDS = 300
 LOAD_PURPOSE = message("load the stack's images")
@@ -54,6 +55,12 @@ def collect_archives(
 def needs_built_in_copy(stacks: Mapping[str, ComposeFile], lab: Lab) -> bool:
     """Return whether the built-in image needs a second name, for stand-ins or because the user's takes its first."""
     return any(stack.adaptation.stand_ins for stack in stacks.values()) or replaces_built_in(stacks, lab)
+
+
+def tag_built_in_copy(node: Machine) -> None:
+    """Give the built-in image its second name, once. In a retry, the user's image may already have the first."""
+    if not node.engine.docker("image", "inspect", "--format={{.Id}}", "--", STAND_IN_IMAGE, why=LOAD_PURPOSE).succeeded:
+        node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=LOAD_PURPOSE).or_raise()
 
 
 def replaces_built_in(stacks: Mapping[str, ComposeFile], lab: Lab) -> bool:
