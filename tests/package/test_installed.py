@@ -13,6 +13,7 @@ import pytest
 
 from builds import Installed, run, run_checked
 from fakes import ROOT
+from swarmdrill._internal.lab.remote import package
 
 # A user's code, for mypy to check.
 USER_CODE = """
@@ -39,6 +40,11 @@ assert (said, Cluster) == (api.message, api.Cluster)
 assert json.loads(resources.files("swarmdrill.certify").joinpath("drill.schema.json").read_bytes())
 assert json.loads(resources.files("swarmdrill").joinpath("certify/drill.schema.json").read_bytes())
 """
+
+
+def test_remote_host_with_the_wheel_has_the_checkouts_digest(installed: Installed) -> None:
+    code = "from swarmdrill._internal.lab.remote import package; print(package.digest())"
+    assert run_checked(installed.python, "-c", code, cwd=installed.working_directory).strip() == package.digest()
 
 
 def test_command_and_module_print_the_wheels_version(installed: Installed) -> None:
