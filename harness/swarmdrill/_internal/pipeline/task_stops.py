@@ -6,7 +6,6 @@ from dataclasses import replace
 from itertools import chain
 from typing import Literal
 
-from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.data_model import Store
@@ -80,7 +79,7 @@ def _list_tasks(machine: Machine, grace_periods: Mapping[str, float], stores: li
 def _read_exit_codes(cluster: Cluster) -> dict[str, int]:
     """Return the tasks' exit codes by container id, from the first manager that answers."""
     for manager in cluster.managers:
-        with suppress(DaemonError, LabBroken), trace.hiding_command_output():
+        with suppress(DaemonError, LabBroken):
             tasks = manager.engine.listed(TASKS.full_documents, why=message("list the tasks")).documents()
             statuses = (each["Status"].get("ContainerStatus") or {} for each in tasks)
             return {each.get("ContainerID", ""): each.get("ExitCode", 0) for each in statuses}

@@ -9,7 +9,7 @@ import shlex
 import shutil
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 from threading import Lock
 from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
@@ -96,8 +96,9 @@ class Engine:
 
         The reply has the output of the equivalent docker command. `filters` are the API's filters, such as a label.
         `timeout` is in seconds before scaling.
+        Whole documents stay out of the trace, because environments, commands and mount options may hold passwords.
         """
-        with trace.polling():
+        with trace.polling(), nullcontext() if what.columns else trace.hiding_command_output():
             return self._request(what.command, what.request_path(filters), what.format_output, why=why, timeout=timeout)
 
     def may_lead(self, *, timeout: float = CALL_SECONDS) -> bool:

@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS
@@ -89,7 +88,7 @@ class StepPlace:
 def read_service(cluster: Cluster, name: str) -> Answer[ServiceView]:
     """Ask the first manager that answers. The result is `Never` if the swarm has no such service."""
     for manager in cluster.managers:
-        with suppress(DaemonError), trace.hiding_command_output():  # a spec may hold passwords
+        with suppress(DaemonError):
             services = manager.engine.listed(SERVICES.full_documents, {"name": name}, why=_WHY).documents()
             document = next((each for each in services if each["Spec"]["Name"] == name), None)
             if document is None:
@@ -139,7 +138,7 @@ def _list_containers(cluster: Cluster, service: str) -> Iterator[TaskContainer]:
     filters = {"label": f"com.docker.swarm.service.name={service}"}
     for machine in cluster.machines:
         documents: Sequence[Document] = ()
-        with suppress(DaemonError), trace.hiding_command_output():  # a step may have stopped the engine
+        with suppress(DaemonError):  # a step may have stopped the engine
             documents = machine.engine.listed(CONTAINERS.full_documents, filters, why=_WHY).documents()
         for each in documents:
             # A task is named SERVICE.SLOT.ID or, in a global service, SERVICE.NODE.ID.

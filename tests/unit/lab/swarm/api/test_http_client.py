@@ -95,6 +95,13 @@ def test_rows_and_trace_event_have_only_the_selected_columns(
     assert event.why == "which are there?"
 
 
+def test_whole_documents_stay_out_of_the_trace(engine, set_response, command_events):
+    set_response(http_response("200 OK", CONFIG_LIST))
+    (config,) = engine.listed(CONFIGS.full_documents, why=message("which are there?")).documents()
+    assert config["Spec"]["Data"] == "c2VjcmV0"
+    assert [(each.command, each.stdout) for each in command_events] == [("GET /configs", "")]
+
+
 def test_config_is_posted_without_a_client(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
     """The config is created by an HTTP request, without starting the docker command-line client."""
     posted = []

@@ -139,8 +139,7 @@ class SavedDisaster:
 
 
 def _list_services(manager: Machine) -> Mapping[str, Document]:
-    with trace.hiding_command_output():  # a spec may hold passwords
-        documents = manager.engine.listed(SERVICES.full_documents, why=_WHY).documents()
+    documents = manager.engine.listed(SERVICES.full_documents, why=_WHY).documents()
     return {each["Spec"]["Name"]: each for each in documents}
 
 

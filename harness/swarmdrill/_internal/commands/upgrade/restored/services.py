@@ -7,7 +7,6 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
-from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, lookup
@@ -77,8 +76,7 @@ def restart_services(cluster: Cluster, names: Collection[str]) -> None:
 
 
 def _list_services(cluster: Cluster, **filters: str) -> dict[str, Document]:
-    with trace.hiding_command_output():
-        documents = cluster.client.listed(SERVICES.full_documents, filters, why=_TRACE_REASON).documents()
+    documents = cluster.client.listed(SERVICES.full_documents, filters, why=_TRACE_REASON).documents()
     by_name = {each["Spec"]["Name"]: each for each in documents}
     return {name: by_name[name] for name in sorted(by_name) if not name.startswith(OWN_PREFIX)}
 

@@ -4,7 +4,6 @@ from collections.abc import Mapping
 from copy import deepcopy
 from dataclasses import replace
 
-from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, SwarmFacts, lookup
 from swarmdrill._internal.lab.swarm.api.lists import CLUSTER_VOLUMES, NETWORKS, NODES, SERVICES
@@ -19,10 +18,9 @@ from swarmdrill._internal.pipeline.stacks.resolved import section
 def read_lab(cluster: Cluster) -> SwarmFacts:
     leader = wait_for_leader(cluster)
     why = message("collect data for the preflight checks")
-    with trace.hiding_command_output():
-        nodes, services, networks = (
-            leader.engine.listed(kind.full_documents, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)
-        )
+    nodes, services, networks = (
+        leader.engine.listed(kind.full_documents, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)
+    )
     return SwarmFacts(nodes, services, networks, cluster_volume_names=list_cluster_volume_names(leader))
 
 
