@@ -140,7 +140,8 @@ def test_an_upgrade_that_replaces_the_node_keeps_state_images_and_files(product:
     ],
 )
 def test_engine_validates_daemon_json(product: Product, config: object, status: int, expected: str) -> None:
-    assert expected in run_with_daemon_json(product, "upgrade", "--to=28.5.2", config=config, status=status).stdout
+    process = run_with_daemon_json(product, "upgrade", "--to=28.5.2", "-v", config=config, status=status)
+    assert expected in " ".join(process.stdout.split())
 
 
 def test_a_rejected_file_boots_no_lab(product: Product) -> None:
