@@ -25,5 +25,6 @@ restore:
       set -e
       until db=$(docker ps -qf name=app_db -f health=healthy) && [ -n "$db" ]; do sleep 1; done
       docker exec -i $db mariadb -uroot < /srv/backup/shop.sql
+      docker exec $db mariadb -uroot -e "create user dump; grant all on shop.* to dump"
 disasters: [volumes-lost]
 judge: {accept: [service/dump replicas]}
