@@ -7,6 +7,7 @@ from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass
 
+from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Document, ListEndpoint
@@ -57,7 +58,8 @@ class RunningContainer:
 def running_containers(machine: Machine) -> list[RunningContainer]:
     """Return a machine's containers, newest first; none if its engine is stopped. Raises DaemonError or LabBroken."""
     try:
-        documents = machine.engine.listed(CONTAINERS.full_documents, why=message("read the data")).documents()
+        with trace.hiding_command_output():  # a container's command may hold a password
+            documents = machine.engine.listed(CONTAINERS.full_documents, why=message("read the data")).documents()
     except DaemonError:
         if dockerd_pids(machine):
             raise
