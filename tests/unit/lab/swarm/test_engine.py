@@ -77,10 +77,32 @@ def test_connection_reopens_after_close_but_not_after_the_final_shutdown(
     engine.docker("node", "ls")
     assert list((tmp_path / "sockets").iterdir())
     engine.end()  # the final shutdown
-    (tmp_path / "sockets").rmdir()
     with pytest.raises(MachineUnreachable, match="manager1: the connection to its lab is already closed"):
         engine.docker("node", "ls")
     assert not (tmp_path / "sockets").exists()
+
+
+def test_socket_directory_stays_while_another_process_uses_it(install_program, engine, tmp_path):
+    install_program("docker", "exit 0")
+    engine.docker("node", "ls")
+    (other := tmp_path / "sockets" / "0").mkdir()
+    engine.close()
+    assert list(other.parent.iterdir()) == [other]
+
+
+def test_call_succeeds_if_another_process_removes_the_socket_directory(install_program, engine, tmp_path, monkeypatch):
+    install_program("docker", "exit 0")
+    pending, mkdir = [tmp_path / "sockets"], Path.mkdir
+
+    def mkdir_after_removal(path, **options):
+        if path.parent in pending:
+            pending.pop().rmdir()
+        mkdir(path, **options)
+
+    monkeypatch.setattr(Path, "mkdir", mkdir_after_removal)
+    assert engine.docker("node", "ls").succeeded
+    assert not pending
+    assert (tmp_path / "sockets").stat().st_mode & 0o777 == 0o700
 
 
 def test_refusal_has_the_clients_stderr(

@@ -313,8 +313,9 @@ class Engine:
                 os.close(self._directory_fd)
                 self._directory_fd = None
             shutil.rmtree(self._client_directory, ignore_errors=True)
-            with suppress(OSError):  # the parent still holds another machine's directory, or never existed
+            with suppress(OSError):  # another machine or process still uses them, or they never existed
                 self._client_directory.parent.rmdir()
+                self._sockets_directory.rmdir()  # the process that removes the lab may have another TMPDIR
 
     def end(self) -> None:
         """Remove the tunnel's files permanently, so that a thread still polling after Ctrl-C cannot recreate them."""
@@ -338,9 +339,19 @@ class Engine:
         with self._tunnel_lock:
             if self._is_closed_permanently:
                 raise MachineUnreachable(message("{name}: the connection to its lab is already closed", name=self.name))
-            ensure_owned_directory(self._sockets_directory, 0o700)
-            self._client_directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+            self._create_client_directory()
         self._shell.remote.forward_socket(self._socket, SOCKET)
+
+    def _create_client_directory(self) -> None:
+        while True:
+            try:
+                for directory in (self._sockets_directory, self._client_directory.parent, self._client_directory):
+                    ensure_owned_directory(directory, 0o700)
+                break
+            except FileNotFoundError:  # another engine's `close` removed a parent while it was empty
+                if not self._sockets_directory.parent.is_dir():
+                    raise
+        ensure_owned_directory(self._sockets_directory, 0o700)  # it could be replaced until it had an entry
 
     def _scaled_timeout(self, timeout: float) -> float:
         return max(round(self._shell.clock.seconds(timeout)), 1)
