@@ -126,4 +126,4 @@ class TestAsk:
         assert engine.docker("version").or_raise() == "found\n"
         bound_sockets[0].close()
         engine.close()
-        assert list((long_directory / "sockets").iterdir()) == []
+        assert list(long_directory.iterdir()) == []
