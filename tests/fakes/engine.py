@@ -48,7 +48,7 @@ class FakeEngine:
         """Wait with time-outs scaled to a hundredth."""
         return wait_until(what, condition, timeout=seconds, clock=Clock(0.01))
 
-    def docker(self, *words: str, why: str = "", timeout: float = 0, recorded: bool = True) -> Reply:
+    def docker(self, *words: str, why: str = "", timeout: float = 0, recorded: bool | None = None) -> Reply:
         self.client_calls.append(words)
         return self._reply(" ".join(words))
 

@@ -47,7 +47,7 @@ class SimulatedEngine:
         self._world = world
 
     def docker(
-        self, *words: str, why: Message = NO_MESSAGE, timeout: float = CALL_SECONDS, recorded: bool = True
+        self, *words: str, why: Message = NO_MESSAGE, timeout: float = CALL_SECONDS, recorded: bool | None = None
     ) -> Reply:
         return self._ask(words, _CONNECTION_CLOSED, timeout)
 

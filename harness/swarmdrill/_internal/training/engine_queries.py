@@ -42,7 +42,11 @@ class ShortTimeoutEngine(Engine):
         return self._engine.listed(what, filters, why=why, timeout=min(timeout, QUERY_TIMEOUT_SECONDS))
 
     def docker(
-        self, *words: str, why: Message = NO_MESSAGE, timeout: float = QUERY_TIMEOUT_SECONDS, recorded: bool = True
+        self,
+        *words: str,
+        why: Message = NO_MESSAGE,
+        timeout: float = QUERY_TIMEOUT_SECONDS,
+        recorded: bool | None = None,
     ) -> Reply:
         return self._engine.docker(*words, why=why, timeout=min(timeout, QUERY_TIMEOUT_SECONDS), recorded=recorded)
 

@@ -67,6 +67,27 @@ def test_call_uses_the_engines_socket_and_emits_an_event(
     assert event.duration > 0
 
 
+@pytest.mark.parametrize(
+    ("line", "recorded", "is_shown"),
+    [
+        ("service inspect web", None, False),
+        ("inspect --format={{.Config.Env}} ls", None, False),
+        ("service logs web", None, False),
+        ("exec web env", None, False),
+        ("ps --no-trunc", None, False),
+        ("config ls --format={{.Labels}}", None, False),
+        ("config ls", None, True),
+        ("stack ps shop", None, True),
+        ("service inspect web", True, True),
+        ("service ls", False, False),
+    ],
+)
+def test_only_listings_are_recorded_by_default(install_program, engine, command_events, line, recorded, is_shown):
+    install_program("docker", "printf hunter2")
+    assert engine.docker(*line.split(), recorded=recorded).stdout == "hunter2"
+    assert command_events[0].stdout == ("hunter2" if is_shown else "7 characters, not shown")
+
+
 def test_connection_reopens_after_close_but_not_after_the_final_shutdown(
     install_program: Shim, engine: Engine, tmp_path: Path
 ) -> None:

@@ -26,6 +26,7 @@ from swarmdrill._internal.lab.machines.ssh import TIMEOUT_STATUSES, CommandTimeo
 from swarmdrill._internal.lab.swarm import replies
 from swarmdrill._internal.lab.swarm.api import http_client
 from swarmdrill._internal.lab.swarm.api.lists import Document, Filters, ListEndpoint
+from swarmdrill._internal.lab.swarm.recorded_output import output_to_record
 from swarmdrill._internal.lab.swarm.replies import DaemonSilent, Reply, classify_reply, timeout_text
 from swarmdrill._internal.lab.swarm.shell import Shell
 
@@ -62,7 +63,7 @@ class Engine:
     There are four ways to call it:
     - `listed` (like `update_service` and `create_config`) calls the API, ten times as fast as the client. Poll with it.
     - `docker` runs this host's docker client through an SSH tunnel to the engine's socket.
-    - `typed` runs the machine's own docker client in a shell, as an operator would.
+    - `typed` runs the machine's own docker client in a shell, as an operator would. All its output is recorded.
     - `ask` uses python-on-whales, which has keyword arguments for options.
     """
 
@@ -171,11 +172,12 @@ class Engine:
             return classify_reply(self.name, command, status, stdout, error, seconds, timeout_seconds=limit)
 
     def docker(
-        self, *words: str, why: Message = NO_MESSAGE, timeout: float = CALL_SECONDS, recorded: bool = True
+        self, *words: str, why: Message = NO_MESSAGE, timeout: float = CALL_SECONDS, recorded: bool | None = None
     ) -> Reply:
         """Run this host's docker client with the arguments `words`, such as "node", "ls". Thread-safe.
 
-        `timeout` is in seconds before scaling. Pass `recorded=False` to keep secret output out of the trace.
+        `timeout` is in seconds before scaling. By default, the trace gets only output that holds no passwords,
+        such as a listing. `recorded=True` adds any other, such as that of `inspect`, and False hides it all.
         """
         self._connect()
         limit = self._scaled_timeout(timeout)
@@ -193,7 +195,7 @@ class Engine:
             self.name,
             f"docker {command}",
             exit_status=status,
-            stdout=result.stdout if recorded else f"{len(result.stdout)} characters, not shown",
+            stdout=output_to_record(words, result.stdout, recorded=recorded),
             stderr=stderr,
             duration=result.seconds,
             why=why,
@@ -287,7 +289,7 @@ class Engine:
             try:
                 return question(whales)
             except DockerException as problem:
-                command = _strip_connection_options(problem.docker_command)
+                command = shlex.join(_strip_connection_options(problem.docker_command))
                 seconds = time.monotonic() - started
                 stdout, stderr = problem.stdout or "", problem.stderr or ""
                 if not ledger.read():  # no call was recorded
@@ -370,11 +372,12 @@ class Engine:
     def _report(self, calls: Iterable[RecordedCall], why: Message) -> None:
         """Add the recorded calls to the trace, in the order in which they started."""
         for call in calls:
+            arguments = _strip_connection_options(call.argv)
             trace.emit_command_finished(
                 self.name,
-                "docker " + _strip_connection_options(call.argv),
+                f"docker {shlex.join(arguments)}",
                 exit_status=None if call.status in TIMEOUT_STATUSES else call.status,
-                stdout=call.stdout,
+                stdout=output_to_record(arguments, call.stdout),
                 stderr=call.stderr,
                 duration=call.ended - call.started,
                 why=why,
@@ -382,8 +385,8 @@ class Engine:
             )
 
 
-def _strip_connection_options(argv: Sequence[str]) -> str:
+def _strip_connection_options(argv: Sequence[str]) -> list[str]:
     arguments = [str(word) for word in argv]
     if "--host" in arguments:
         arguments = arguments[arguments.index("--host") + 2 :]
-    return shlex.join(arguments)
+    return arguments

@@ -139,7 +139,7 @@ def _locate_running_task(cluster: Cluster, service: str) -> Answer[tuple[Machine
     why = message("find the task of {service}", service=service)
     try:
         for task in running_tasks(cluster.client, "service", service, why=why):
-            reply = cluster.client.docker("inspect", "--type", "task", task["ID"], why=why, recorded=False)
+            reply = cluster.client.docker("inspect", "--type", "task", task["ID"], why=why)
             (inspected,) = json.loads(reply.or_raise())
             container = inspected["Status"].get("ContainerStatus", {}).get("ContainerID")
             if container:  # the state can be known before the container is

@@ -13,7 +13,6 @@ from copy import deepcopy
 from dataclasses import dataclass, replace
 from typing import Any
 
-from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -127,8 +126,7 @@ def _use_alias(stacks: Mapping[str, ComposeFile], name: str) -> None:
 
 def _read_digest(node: Machine, image: str) -> str:
     """Return the content digest of an image on a node; empty if the node lacks it."""
-    with trace.hiding_command_output():  # an image's environment may hold secrets
-        reply = node.engine.docker("image", "inspect", "--", image, why=_WHY)
+    reply = node.engine.docker("image", "inspect", "--", image, why=_WHY)
     return content_digest(json.loads(reply.stdout)[0]) if reply.succeeded else ""
 
 

@@ -22,7 +22,7 @@ def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str,
             containers = [each for each in list_task_containers(machine) if each.service in services]
             for container in containers:
                 argv = ("exec", container.container_id, "sh", "-c", str(probe.exec))
-                reply = machine.engine.docker(*argv, why=why, recorded=False)  # the output may be a secret
+                reply = machine.engine.docker(*argv, why=why)
                 if reply.succeeded and probe.accepts_response(reply.stdout):
                     return "", True
                 error = short_error(strip_control_characters(reply.stderr))
