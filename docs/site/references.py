@@ -49,8 +49,8 @@ def commands() -> Iterator[str]:
 
 def _overview() -> Iterator[str]:
     """Yield the program's own help, with links in place of the summaries that each command's section repeats."""
-    usage, description, options, *groups = _help().removesuffix("\n```").split("\n\n")
-    yield f"{usage}\n\n{description}\n\n{options}\n```"
+    usage, description, quick_start, *groups, options = _help().removesuffix("\n```").split("\n\n")
+    yield f"{usage}\n\n{description}\n\n{quick_start}\n\n{options}\n```"
     items = []
     for group in groups:
         names = re.findall(r"^  ([\w-]+)", group, re.MULTILINE)
@@ -85,7 +85,8 @@ def _without_shared_entries(help_text: str, shared: Container[str]) -> str:
     for entry in removed:
         help_text = help_text.replace(entry[0], "")
     help_text = _EMPTY_HELP_SECTION.sub("", help_text)
-    names = [f"`{each['name']}`" for each in removed if each["name"].startswith("--") and each["name"] != "--lang"]
+    options = [each["name"] for each in removed if each["name"].startswith("--")]
+    names = [f"`{name}`" for name in options if name not in ("--lang", "--help-all")]
     if not names:
         return help_text
     return f"{help_text}\n\n[Shared options](#shared-options): {', '.join(names)}."
@@ -93,7 +94,7 @@ def _without_shared_entries(help_text: str, shared: Container[str]) -> str:
 
 def _help(*command: str) -> str:
     with patch.dict(os.environ, COLUMNS="110"), redirect_stdout(io.StringIO()) as output, suppress(SystemExit):
-        main([*command, "--help", "--lang=en"])
+        main([*command, "--help-all", "--lang=en"])
     return f"```text\n{output.getvalue().strip()}\n```"
 
 

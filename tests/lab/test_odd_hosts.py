@@ -47,7 +47,7 @@ swarmdrill up
 swarmdrill status
 swarmdrill ssh manager1 -- hostname
 swarmdrill down
-swarmdrill drill -k full_flow -q --reports-dir="$TMPDIR/../reports"
+swarmdrill scenarios -k full_flow -q --reports-dir="$TMPDIR/../reports"
 """
 
 

@@ -145,9 +145,9 @@ class Product:
         return self._start([str(BIN / "swarmdrill"), *arguments], {})
 
     def drill_at_a_terminal(self, *arguments: str, **environment: str) -> Run:
-        """Start `swarmdrill drill` in a pseudo-terminal. The run's standard input acts as the keyboard."""
+        """Start `swarmdrill scenarios` in a pseudo-terminal. The run's standard input acts as the keyboard."""
         terminal = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
-        command = [str(BIN / "swarmdrill"), "drill", f"--reports-dir={self._reports()}", f"--provider={PROVIDER}"]
+        command = [str(BIN / "swarmdrill"), "scenarios", f"--reports-dir={self._reports()}", f"--provider={PROVIDER}"]
         return self._start([str(BIN / "python"), "-c", terminal, *command, *arguments], environment, subprocess.PIPE)
 
     def _start(self, command: list[str], environment: dict[str, str], stdin: int = subprocess.DEVNULL) -> Run:

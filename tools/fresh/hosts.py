@@ -34,7 +34,7 @@ SCENARIOS = (
     "remove-and-rejoin",
     "root-rotation-invalidates-tokens",
 )
-_DRILL = " ".join(("swarmdrill drill", f"--hosts={LISTED}", *(f"--scenario={name}" for name in SCENARIOS)))
+_DRILL = " ".join(("swarmdrill scenarios", f"--hosts={LISTED}", *(f"--scenario={name}" for name in SCENARIOS)))
 # The host's reports get their own file system, to be filled. Killing a container's PID 1 simulates a power cut.
 _MOUNT = "mkdir -p swarmdrill-host/reports && mount -t tmpfs -o size=200m tmpfs swarmdrill-host/reports"
 _FILL = "cat /dev/zero > swarmdrill-host/reports/full"
@@ -60,7 +60,7 @@ PHASES: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
             Step(ROOT, "swarmdrill hosts doctor", f"{ACTIVATE} && swarmdrill hosts doctor --hosts={LISTED}"),
             Step(
                 ROOT,
-                "swarmdrill drill, while one host is slow, one is pulled out, and the disk of one is full",
+                "swarmdrill scenarios, while one host is slow, one is pulled out, and the disk of one is full",
                 f'{ACTIVATE} && {{ {_FAULTS}; }} && cd "$OLDPWD" && python3 .ci/count "$HOME/Übung 2/reports/junit"',
                 1800,
             ),

@@ -138,7 +138,7 @@ INSTALL = (
     '"$HOME/swarmdrill/bin/pip" wheel --quiet --no-deps --wheel-dir "$HOME/Übung 2" . && '
     f"{ACTIVATE} && pip install --quiet ./swarmdrill-*.whl && swarmdrill --version"
 )
-INSTALLED_DRILL = f'{ACTIVATE} && swarmdrill drill -k full-flow --junitxml=junit/drill.xml && cd "$OLDPWD" && '
+INSTALLED_DRILL = f'{ACTIVATE} && swarmdrill scenarios -k full-flow --junitxml=junit/drill.xml && cd "$OLDPWD" && '
 INSTALLED_CLEAN = f'{ACTIVATE} && swarmdrill clean && python3 "$OLDPWD/tools/fresh/left_behind.py"'
 # Uses the fresh machine's engine as a second engine of this host. The previous drill left the node image there.
 SECOND_ENGINE = """\
@@ -159,7 +159,7 @@ WHEEL: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
             Step(ROOT, "pip install ./swarmdrill-*.whl", INSTALL),
             Step(ROOT, "swarmdrill setup", f"{ACTIVATE} && swarmdrill setup"),
             Step(ROOT, "swarmdrill doctor in another directory", f"{ACTIVATE} && cd / && swarmdrill doctor"),
-            Step(ROOT, "swarmdrill drill", f'{INSTALLED_DRILL}python3 .ci/count "$HOME/Übung 2/junit"'),
+            Step(ROOT, "swarmdrill scenarios", f'{INSTALLED_DRILL}python3 .ci/count "$HOME/Übung 2/junit"'),
             Step(ROOT, "a lab of this host on the fresh machine's engine", SECOND_ENGINE, outside=True),
             Step(ROOT, "swarmdrill clean leaves nothing", INSTALLED_CLEAN),
         )

@@ -32,7 +32,7 @@ jobs:
           persist-credentials: false
       - name: Restore all managers, and only one
         timeout-minutes: 20 # shorter than the job's, so that the reports are uploaded after a timeout
-        run: ci/swarmdrill/in-debian swarmdrill drill --quick
+        run: ci/swarmdrill/in-debian swarmdrill scenarios --quick
       - name: Keep the reports
         if: always()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -50,7 +50,7 @@ jobs:
           persist-credentials: false
       - name: Drill
         timeout-minutes: 120 # three times what the catalogue takes on two cores
-        run: ci/swarmdrill/in-debian swarmdrill drill -n auto
+        run: ci/swarmdrill/in-debian swarmdrill scenarios -n auto
       - name: Keep the reports
         if: always()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

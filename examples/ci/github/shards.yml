@@ -35,7 +35,7 @@ jobs:
           persist-credentials: false
       - name: Drill
         timeout-minutes: 40 # shorter than the job's, so that the reports are uploaded after a timeout
-        run: ci/swarmdrill/in-debian swarmdrill drill -n auto
+        run: ci/swarmdrill/in-debian swarmdrill scenarios -n auto
       - name: Keep the reports
         if: always()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

@@ -50,7 +50,7 @@ jobs:
           key: swarmdrill-box-${{ env.SWARMDRILL_ENGINE }}-${{ env.PACKAGE }}
       - name: Drill
         timeout-minutes: 345 # shorter than the job's, so that the reports are uploaded after a timeout
-        run: ci/swarmdrill/in-debian swarmdrill drill
+        run: ci/swarmdrill/in-debian swarmdrill scenarios
       - name: Keep the reports
         if: always()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

@@ -36,7 +36,7 @@ core:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   script:
-    - '"$RUN" swarmdrill drill --quick'
+    - '"$RUN" swarmdrill scenarios --quick'
 
 # The whole catalogue.
 drill on containers:
@@ -47,7 +47,7 @@ drill on containers:
   rules:
     - if: $CI_PIPELINE_SOURCE =~ /^(schedule|web)$/
   script:
-    - '"$RUN" swarmdrill drill -n auto'
+    - '"$RUN" swarmdrill scenarios -n auto'
 
 # The same drill in four parallel jobs, whose results the next job merges.
 drill in parts:
@@ -57,7 +57,7 @@ drill in parts:
   rules:
     - if: $CI_PIPELINE_SOURCE =~ /^(schedule|web)$/
   script:
-    - '"$RUN" swarmdrill drill -n auto --shard="$CI_NODE_INDEX/$CI_NODE_TOTAL" --reports-dir="reports/part-$CI_NODE_INDEX"'
+    - '"$RUN" swarmdrill scenarios -n auto --shard="$CI_NODE_INDEX/$CI_NODE_TOTAL" --reports-dir="reports/part-$CI_NODE_INDEX"'
   artifacts:
     <<: *kept
     reports:
@@ -87,7 +87,7 @@ drill on machines:
     SWARMDRILL_PROVIDER: libvirt
     SWARMDRILL_STATE_DIR: .swarmdrill # in the workspace, for the cache
   script:
-    - '"$RUN" swarmdrill drill'
+    - '"$RUN" swarmdrill scenarios'
   cache:
     key: swarmdrill-boxes-$SWARMDRILL_ENGINE # box names include a content hash, so an outdated box is never used
     when: always

@@ -26,7 +26,7 @@ spec:
             - ci/swarmdrill/prepare-debian
             - sh
             - -c
-            - exec swarmdrill drill -n auto --shard="$((JOB_COMPLETION_INDEX + 1))/4" --reports-dir="reports/part-$JOB_COMPLETION_INDEX"
+            - exec swarmdrill scenarios -n auto --shard="$((JOB_COMPLETION_INDEX + 1))/4" --reports-dir="reports/part-$JOB_COMPLETION_INDEX"
           env:
             - name: PACKAGE # the version to install: a commit, or the path of a wheel in the repository
               value: swarmdrill @ git+https://github.com/OWNER/swarmdrill@COMMIT

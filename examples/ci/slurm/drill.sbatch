@@ -8,5 +8,5 @@
 #SBATCH --exclusive
 #SBATCH --time=01:00:00
 set -euo pipefail
-exec swarmdrill drill -n auto --shard="$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT" \
+exec swarmdrill scenarios -n auto --shard="$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT" \
     --reports-dir="reports/part-$SLURM_ARRAY_TASK_ID" --state-dir="${TMPDIR:-/tmp}/swarmdrill-$SLURM_JOB_ID"

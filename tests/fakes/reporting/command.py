@@ -1,4 +1,4 @@
-"""Runs `swarmdrill drill` in a user's project, on scenarios that need no cluster."""
+"""Runs `swarmdrill scenarios` in a user's project, on scenarios that need no cluster."""
 
 import os
 import shutil

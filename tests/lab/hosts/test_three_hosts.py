@@ -47,7 +47,7 @@ def fleet() -> Iterator[Fleet]:
 
 
 def start_drill(product: Product, hosts_option: str, *scenarios: str) -> Run:
-    """Start `swarmdrill drill` on the scenarios with its own reports directory, and return the run."""
+    """Start `swarmdrill scenarios` on the scenarios with its own reports directory, and return the run."""
     reports = f"--reports-dir={product.tmp_path}/reports{len(product.runs)}"
     return product.start("drill", hosts_option, reports, *(f"--scenario={each}" for each in scenarios))
 

@@ -20,7 +20,7 @@ from swarmdrill._internal.lab.machines.build import releases
 
 CI = ROOT / "examples" / "ci"
 EXAMPLES = [str(path.relative_to(ROOT)) for path in sorted(CI.rglob("*.yml"))]
-# These examples run `certify` or `upgrade`; test_certify_examples.py executes them. The others run `swarmdrill drill`.
+# These examples run `certify` or `upgrade`; test_certify_examples.py executes them. The others run scenarios.
 CERTIFY_EXAMPLES = [
     "examples/ci/github/certify.yml",
     "examples/ci/github/upgrade.yml",
@@ -135,7 +135,7 @@ def test_shell_snippets_are_valid(example: str) -> None:
 
 @pytest.mark.parametrize(
     "bad_example",
-    [{"run": "if true"}, {"script": ["echo 'open"]}, {"run": "swarmdrill drill -k ${{ inputs.which }}"}],
+    [{"run": "if true"}, {"script": ["echo 'open"]}, {"run": "swarmdrill scenarios -k ${{ inputs.which }}"}],
     ids=["unfinished if", "unclosed quote", "expression in shell"],
 )
 def test_invalid_or_injectable_shell_is_detected(bad_example: dict[str, Any]) -> None:

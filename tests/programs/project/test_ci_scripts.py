@@ -57,12 +57,14 @@ def run_script(checkout: Path, script: str, *command: str, **variables: str) -> 
 
 
 def test_in_debian_runs_the_command_in_a_privileged_container(checkout: Path) -> None:
-    status, output = run_script(checkout, "in-debian", "swarmdrill", "drill", "-n", "auto", SWARMDRILL_ENGINE="28.5.2")
+    status, output = run_script(
+        checkout, "in-debian", "swarmdrill", "scenarios", "-n", "auto", SWARMDRILL_ENGINE="28.5.2"
+    )
     assert status == 0
     docker_call = output[0]
     assert docker_call.startswith("docker run --rm --init")
     assert f"--privileged --volume /var/lib/docker --volume {checkout}:{checkout} --workdir {checkout}" in docker_call
-    assert docker_call.endswith(f" {IMAGE} {checkout}/ci/swarmdrill/prepare-debian swarmdrill drill -n auto")
+    assert docker_call.endswith(f" {IMAGE} {checkout}/ci/swarmdrill/prepare-debian swarmdrill scenarios -n auto")
     assert "--env SWARMDRILL_ENGINE " in docker_call
     assert "--env PACKAGE " in docker_call
     assert "GITHUB_STEP_SUMMARY" not in docker_call
@@ -84,7 +86,7 @@ def test_in_debian_passes_the_hosts_enforced_apparmor_profiles(checkout: Path) -
 
 
 def test_in_debian_returns_the_commands_exit_status(checkout: Path) -> None:
-    status, _ = run_script(checkout, "in-debian", "swarmdrill", "drill", DOCKER_STATUS="2")
+    status, _ = run_script(checkout, "in-debian", "swarmdrill", "scenarios", DOCKER_STATUS="2")
     assert status == 2
 
 

@@ -17,7 +17,7 @@ from fakes.programs import python_script, script
 
 CI = ROOT / "examples" / "ci"
 SHARD_COUNT = 4
-# A swarmdrill whose `drill` only writes the requested shard's results. All other commands are real.
+# A swarmdrill whose `scenarios` only writes the requested shard's results. All other commands are real.
 FAKE_SWARMDRILL = f"""
 import sys, time
 sys.path[:0] = {[str(ROOT / "harness"), str(ROOT / "tests")]!r}
@@ -29,7 +29,7 @@ from swarmdrill._internal.reports.results.run_plan import ShardRecord
 from swarmdrill._internal.reports.results.records import write_run
 
 verb, *words = sys.argv[1:]
-if verb != "drill":
+if verb != "scenarios":
     sys.exit(main.main([verb, *words]))
 given = dict(word[2:].replace("-", "_", 1).split("=", 1) for word in words if "=" in word)
 settings = Settings.read(given, lambda _: None)

@@ -150,7 +150,7 @@ class TestPrecedence:
 
     @pytest.mark.parametrize("name", VALUES_BY_SOURCE)
     def test_settings_round_trip_through_pytest_options(self, read: Callable[..., Settings], name: str) -> None:
-        """`swarmdrill drill` passes its settings to pytest as `--swarmdrill-NAME=VALUE`, where they are read again."""
+        """The command passes its settings to pytest as `--swarmdrill-NAME=VALUE`, where they are read again."""
         for value in VALUES_BY_SOURCE[name]:
             settings = read(flag={name: value})
             flags = {}

@@ -26,7 +26,7 @@ def flags_in_group(help_text: str, headline: str) -> list[str]:
 class TestCommands:
     def test_pytest_and_swarmdrill_show_the_same_options(self, checkout: Checkout) -> None:
         pytest_help = checkout.pytest("--help").stdout
-        swarmdrill_help = checkout.swarmdrill("drill", "--help").stdout
+        swarmdrill_help = checkout.swarmdrill("scenarios", "--help-all").stdout
         expected = [option.flag if option.is_flag else f"{option.flag} {option.name.upper()}" for option in OPTIONS]
         assert flags_in_group(pytest_help, "the lab that scenarios run on:") == [*expected, "--scenario ID"]
         assert flags_in_group(swarmdrill_help, "settings:") == expected

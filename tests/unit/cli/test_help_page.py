@@ -53,7 +53,7 @@ def test_japanese_help_fits_the_terminal(
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     with pytest.raises(SystemExit):
-        main([*name.split(), "--help", "--lang=ja"])
+        main([*name.split(), "--help-all", "--lang=ja"])
     usage, _, text = capsys.readouterr().out.partition("\n\n")
     assert usage.startswith("使い方: swarmdrill")
     assert "このヘルプを表示して終了する" in text
@@ -138,21 +138,43 @@ def test_the_help_has_exit_codes_and_an_example_that_parses(name: str, capsys: p
     with pytest.raises(SystemExit):
         main([name, "--help"])
     _, _, after_heading = capsys.readouterr().out.partition("\nexample:\n")
-    example, _, codes = after_heading.partition("exit codes:")
+    example, _, rest = after_heading.partition("\n\n")
     # Parse the example without the program's name, and without a remote command after two dashes.
     own_part, _, _remote_command = example.partition(" -- ")
     _program, *argv = own_part.split()
     _, unknown_arguments = parser_of(name).parse_known_args(argv)
     assert unknown_arguments == []
-    assert "0  success" in codes
+    assert [word for word in argv if word.startswith("--") and word.partition("=")[0] not in rest] == []
+    assert "0  success" in rest
     # The settings that the command's help shows must all exist.
     assert USAGES[name].settings <= {each.name for each in OPTIONS}
 
 
 def test_an_irrelevant_option_is_hidden_but_accepted(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
-        main(["report", "--help"])
+        main(["report", "--help-all"])
     shown = capsys.readouterr().out
     assert "--reports-dir" in shown
     assert "--managers" not in shown
     assert _build_parser("report", None).parse_args(["report", "--managers=5"]).managers == "5"
+
+
+def help_of(command_line: str, capsys: pytest.CaptureFixture[str]) -> str:
+    with pytest.raises(SystemExit):
+        main(command_line.split())
+    return capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("command", "first", "second", "rare"),
+    [("", "scenarios --quick", "certify", "gameday"), ("certify", "example:", "--disaster", "--engine-from")],
+)
+def test_help_opens_with_an_example_and_leaves_the_rest_to_help_all(command, first, second, rare, capsys):
+    short = help_of(f"{command} --help", capsys)
+    assert short.index(first) < short.index(second) < short.index("--help-all")
+    assert rare not in short
+    assert rare in help_of(f"{command} --help-all", capsys)
+
+
+def test_drill_is_another_name_for_scenarios(capsys):
+    assert help_of("drill --help-all", capsys) == help_of("scenarios --help-all", capsys)

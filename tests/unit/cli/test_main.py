@@ -184,12 +184,12 @@ def test_ssh_rejects_a_remote_command_without_two_dashes(capsys: pytest.CaptureF
 
 
 def test_help_omits_internal_commands(tmp_path: Path) -> None:
-    output = run_swarmdrill("--help", cwd=tmp_path)
+    output = run_swarmdrill("--help-all", cwd=tmp_path).partition("--quick")[2]
     # A command's line is indented by exactly two spaces. Options start with a dash.
     listed = {line.split()[0] for line in output.splitlines() if line.startswith("  ") and line[2].isalpha()}
     assert listed == {name for name, subcommand in SUBCOMMANDS.items() if subcommand.help}
     internal_commands = {name for name, subcommand in SUBCOMMANDS.items() if not subcommand.help}
-    assert internal_commands == {"desk", "reap", "plan", "form", "release"}
+    assert internal_commands == {"drill", "desk", "reap", "plan", "form", "release"}
     assert "--machine" not in output
 
 

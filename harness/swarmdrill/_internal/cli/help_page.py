@@ -10,6 +10,9 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.text import display_width, wrap_to_width
 
+# Each section is a title, and rows of a term and its description.
+Sections = Sequence[tuple[str, Sequence[tuple[str, str]]]]
+
 _USAGE = message("usage: ")
 # The argparse messages that users of these commands can see.
 ARGPARSE_MESSAGES = (
@@ -74,18 +77,25 @@ def _localized(text: str | None) -> str | None:
 
 
 class HelpParser(argparse.ArgumentParser):
-    """A parser whose help ends with `sections`: each a title and rows of a term and its description."""
+    """A parser whose help has `opening_sections` after its description, and `sections` at its end."""
 
-    sections: Sequence[tuple[str, Sequence[tuple[str, str]]]] = ()
+    opening_sections: Sections = ()
+    sections: Sections = ()
 
     def format_help(self) -> str:
-        term_widths = [len(term) for _, rows in self.sections for term, text in rows if text]
-        indent = max(term_widths, default=0) + 4  # of the descriptions: two spaces on each side of the widest term
-        width = max(shutil.get_terminal_size().columns - 2 - indent, 20)  # argparse also leaves two columns free
-        lines = []
-        for title, rows in self.sections:
-            lines += ["", f"{localized(title)}:"]
-            for term, text in rows:
-                description = ("\n" + " " * indent).join(wrap_to_width(localized(text), width)) if text else ""
-                lines.append(f"  {term:{indent - 2}}{description}".rstrip())
-        return super().format_help() + "".join(f"{line}\n" for line in lines)
+        paragraphs = super().format_help().rstrip().split("\n\n")
+        heading, arguments = paragraphs[:2], paragraphs[2:]  # the heading is the usage and the description
+        opening, ending = _format_sections(self.opening_sections), _format_sections(self.sections)
+        return "\n\n".join([*heading, *opening, *arguments, *ending]) + "\n"
+
+
+def _format_sections(sections: Sections) -> Iterator[str]:
+    term_widths = [len(term) for _, rows in sections for term, text in rows if text]
+    indent = max(term_widths, default=0) + 4  # of the descriptions: two spaces on each side of the widest term
+    width = max(shutil.get_terminal_size().columns - 2 - indent, 20)  # argparse also leaves two columns free
+    for title, rows in sections:
+        lines = wrap_to_width(f"{localized(title)}:", indent + width)
+        for term, text in rows:
+            description = ("\n" + " " * indent).join(wrap_to_width(localized(text), width)) if text else ""
+            lines.append(f"  {term:{indent - 2}}{description}".rstrip())
+        yield "\n".join(lines)

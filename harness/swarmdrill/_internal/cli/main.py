@@ -6,7 +6,7 @@ import os
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from importlib import import_module
 from types import ModuleType
@@ -29,9 +29,10 @@ from swarmdrill._internal.base.settings import Settings, ini_lookup, read_raw_se
 from swarmdrill._internal.cli import shared_options, usage
 from swarmdrill._internal.cli.help_page import HelpParser, TranslatingFormatter, translating_argparse
 
-_SHARDABLE_COMMANDS = ("drill", "certify", "upgrade")
+_SHARDABLE_COMMANDS = ("scenarios", "drill", "certify", "upgrade")
 _INFO_OPTIONS = {  # options of swarmdrill or pytest that only print information
-    *("-h", "--help", "-V", "--version", "--plan", "--co", "--collect-only", "--collectonly", "--markers"),
+    *("-h", "--help", "--help-all", "-V", "--version"),
+    *("--plan", "--co", "--collect-only", "--collectonly", "--markers"),
     *("--fixtures", "--funcargs", "--fixtures-per-test", "--setup-plan", "--setupplan", "--cache-show"),
 }
 
@@ -55,15 +56,17 @@ class Subcommand:
 
 
 _offline_command = partial(Subcommand, is_read_only=True, accepts_lab_options=False)
+_SCENARIOS = Subcommand(
+    "scenarios.drill",
+    message("Run the built-in scenarios (accepts pytest options)"),
+    forwards_unknown_arguments=True,
+    accepts_custom_engine=True,
+)
 SUBCOMMANDS = {
     "setup": Subcommand("host.setup", message("Install missing requirements on this host")),
     "doctor": Subcommand("host.doctor", message("Check this host's requirements and providers")),
-    "drill": Subcommand(
-        "scenarios.drill",
-        message("Run the built-in scenarios (accepts pytest options)"),
-        forwards_unknown_arguments=True,
-        accepts_custom_engine=True,
-    ),
+    "scenarios": _SCENARIOS,
+    "drill": replace(_SCENARIOS, help=NO_MESSAGE),  # its earlier name
     "certify": Subcommand(
         "certify.certify", message("Test your backup procedure on your stack"), accepts_custom_engine=True
     ),
@@ -210,7 +213,7 @@ def _run(argv: list[str]) -> int:
     """Parse the arguments, read the settings, prepare the state directory and run the subcommand."""
     if not argv:
         with translating_argparse():
-            _build_parser("", None).print_help(sys.stderr)
+            _build_parser("", None, shows_all=False).print_help(sys.stderr)
         sys.exit(ExitStatus.BAD_REQUEST)  # as argparse does for any other missing argument
     if argv[0] == "help":
         argv = [*(word for word in argv[1:] if word != "help"), "--help"]
@@ -229,7 +232,7 @@ def _run(argv: list[str]) -> int:
         separator = argv.index("--")
         argv, command = argv[:separator], argv[separator + 1 :]
     with translating_argparse():
-        parsed, rest = _build_parser(name, module).parse_known_args(argv)
+        parsed, rest = _build_parser(name, module, shows_all="--help-all" in argv).parse_known_args(argv)
     if rest and not (subcommand and subcommand.forwards_unknown_arguments):
         raise UsageProblem(
             message("unrecognized arguments: {words}; see `swarmdrill {name} --help`", words=" ".join(rest), name=name)
@@ -291,46 +294,63 @@ class _ShowCompletion(argparse.Action):
         parser.exit()
 
 
-def _build_parser(subcommand_name: str, module: ModuleType | None) -> argparse.ArgumentParser:
-    """Build the parser. All subcommands are listed, but only `subcommand_name` gets its arguments, from `module`."""
+def _build_parser(
+    subcommand_name: str, module: ModuleType | None, *, shows_all: bool = True
+) -> argparse.ArgumentParser:
+    """Build the parser. Only `subcommand_name` gets its arguments, from `module`. `shows_all` affects only the help."""
     description = message(
         "A fire drill for Docker Swarm backups: break a real cluster, restore it, report what really happened."
     )
     synopsis = message("{synopsis} [options]", synopsis="swarmdrill COMMAND")
     parser = HelpParser("swarmdrill", synopsis, description, allow_abbrev=False, formatter_class=TranslatingFormatter)
-    parser.sections = [
-        (title, [(name, SUBCOMMANDS[name].help) for name in names]) for title, names in usage.COMMAND_GROUPS.items()
+    groups = usage.COMMAND_GROUPS if shows_all else usage.MAIN_COMMANDS
+    parser.opening_sections = [
+        (usage.QUICK_START_TITLE, [(usage.QUICK_START, "")]),
+        *((title, [(name, SUBCOMMANDS[name].help) for name in names]) for title, names in groups.items()),
     ]
+    parser.add_argument("--help-all", action="help", help=message("list all commands"))
     shared_options.add_language_option(parser)
     parser.add_argument("--version", action=_ShowVersion, nargs=0, help=message("print the version and exit"))
     completion_help = message("print the completion script for a shell: {shells:,}", shells=_SHELLS)
     parser.add_argument("--completion", action=_ShowCompletion, choices=_SHELLS, metavar="SHELL", help=completion_help)
     subparsers = parser.add_subparsers(required=True, metavar="COMMAND", prog=parser.prog, help=argparse.SUPPRESS)
-    for name, subcommand in SUBCOMMANDS.items():
+    for name in SUBCOMMANDS:
+        listed_name = "scenarios" if name == "drill" else name
         subparser = subparsers.add_parser(
-            name, allow_abbrev=False, description=subcommand.help or None, formatter_class=TranslatingFormatter
+            name,
+            prog=f"{parser.prog} {listed_name}",
+            allow_abbrev=False,
+            description=SUBCOMMANDS[listed_name].help or None,
+            formatter_class=TranslatingFormatter,
         )
         if name == subcommand_name:
-            _add_subcommand_arguments(subparser, name, module)
+            _add_subcommand_arguments(subparser, listed_name, module, shows_all=shows_all)
     return parser
 
 
-def _add_subcommand_arguments(subparser: HelpParser, name: str, module: ModuleType | None) -> None:
+def _add_subcommand_arguments(
+    subparser: HelpParser, name: str, module: ModuleType | None, *, shows_all: bool = True
+) -> None:
     subcommand = SUBCOMMANDS[name]
     if add_arguments := getattr(module, "add_arguments", None):
         add_arguments(subparser)
     if name in _COMMANDS_WITH_VERBOSE:
         shared_options.add_verbose_option(subparser)
     shared_options.add_language_option(subparser)
-    command_usage = usage.USAGES.get(name)
+    more_help = message("also show the settings that commands share") if subcommand.accepts_lab_options else None
+    subparser.add_argument("--help-all", action="help", help=more_help or argparse.SUPPRESS)
+    shown_settings = None  # an unlisted command shows them all
+    if command_usage := usage.USAGES.get(name):
+        shown_settings = command_usage.settings if shows_all else usage.MAIN_SETTINGS.get(name, ())
+        subparser.opening_sections = [(message("example"), [(f"{subparser.prog} {command_usage.example}", "")])]
+        subparser.sections = [(message("exit codes"), [*usage.exit_codes(name)])]
     if subcommand.accepts_lab_options:
-        shown_settings = command_usage.settings if command_usage else None
         shared_options.add_lab_options(
-            subparser, accepts_custom_engine=subcommand.accepts_custom_engine, shown_in_help=shown_settings
+            subparser,
+            accepts_custom_engine=subcommand.accepts_custom_engine,
+            shown_in_help=shown_settings,
+            shows_custom_engine=shows_all,
         )
-    if command_usage:
-        example = [(f"{subparser.prog} {command_usage.example}", "")]
-        subparser.sections = [(message("example"), example), (message("exit codes"), [*usage.exit_codes(name)])]
 
 
 if __name__ == "__main__":

@@ -37,7 +37,11 @@ def extract_language_option(argv: Sequence[str]) -> tuple[str, list[str]]:
 
 
 def add_lab_options(
-    parser: argparse.ArgumentParser, *, accepts_custom_engine: bool, shown_in_help: Collection[str] | None = None
+    parser: argparse.ArgumentParser,
+    *,
+    accepts_custom_engine: bool,
+    shown_in_help: Collection[str] | None = None,
+    shows_custom_engine: bool = True,
 ) -> None:
     """Add an option for every lab setting; the help lists those in `shown_in_help`, by default all.
 
@@ -58,9 +62,10 @@ def add_lab_options(
         engine_help = message(
             "take the engine from a directory of .deb files, or from a directory or archive of static binaries"
         )
-        group.add_argument("--engine-from", metavar="PATH", help=help_for("engine", engine_help))
         base_help = message("build the nodes from a Debian image (debian:13) instead of with mmdebstrap")
-        group.add_argument("--base", metavar="IMAGE", help=base_help)
+        options = (("--engine-from", "PATH", help_for("engine", engine_help)), ("--base", "IMAGE", base_help))
+        for flag, metavar, text in options:
+            group.add_argument(flag, metavar=metavar, help=text if shows_custom_engine else argparse.SUPPRESS)
 
 
 def add_verbose_option(parser: argparse.ArgumentParser) -> None:

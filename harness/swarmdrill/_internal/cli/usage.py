@@ -36,6 +36,7 @@ _BAD_SIGNATURE = message("the certificate was altered or signed with another key
 
 COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
     message("Get started"): {
+        "scenarios": Usage("--quick", frozenset(each.name for each in OPTIONS), _SCENARIO_FAILED),
         "init": Usage("compose.yaml"),
         "certify": Usage("drill.yaml", _JOB_SETTINGS | {"keep"}, _NOT_RESTORED),
         "setup": Usage("--provider=libvirt", _HOST_SETTINGS | {"engine"}, _REQUIREMENT_MISSING),
@@ -50,13 +51,12 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
             _BAD_BACKUP,
         ),
     },
-    message("Test Docker itself"): {
+    message("Plan an upgrade"): {
         "upgrade": Usage(
             "--from=26.1.5 --to=28.5.2 --stack=compose.yaml --isolate",
             _JOB_SETTINGS - {"engine"},
             message("NO-GO, or a preflight check failed"),
         ),
-        "drill": Usage("--quick", frozenset(each.name for each in OPTIONS), _SCENARIO_FAILED),
     },
     message("Work with certificates"): {
         "certificates": Usage("--max-age=7d --require-latest", failure_meaning=_BAD_CERTIFICATES),
@@ -79,7 +79,7 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
     },
     message("Teach and practise"): {
         "demo": Usage(
-            "--replay list", _LAB_SETTINGS | _REPORT_SETTINGS | {"procedure", "keep", "reuse"}, _SCENARIO_FAILED
+            "--replay restore-one", _LAB_SETTINGS | _REPORT_SETTINGS | {"procedure", "keep", "reuse"}, _SCENARIO_FAILED
         ),
         "challenge": Usage("start one-restored", _BOOT_SETTINGS, message("the challenge is not solved")),
         "gameday": Usage("--minutes=30", _BOOT_SETTINGS | _REPORT_SETTINGS, message("the challenge is not solved")),
@@ -93,6 +93,23 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
     },
 }
 USAGES = {name: usage for commands in COMMAND_GROUPS.values() for name, usage in commands.items()}
+
+# What `--help` shows. `--help-all` adds the other commands and settings.
+QUICK_START = "swarmdrill scenarios --quick"
+QUICK_START_TITLE = message(
+    "Test the documented procedure, which stops Docker, copies /var/lib/docker/swarm and restores it on three managers"
+)
+MAIN_COMMANDS = {
+    message("Main commands"): ("scenarios", "init", "certify", "inspect", "verify", "upgrade", "setup", "doctor")
+}
+MAIN_SETTINGS = {
+    "scenarios": ("provider", "engine", "keep", "reuse", "repeat", "procedure"),
+    "setup": ("provider", "engine"),
+    "doctor": ("provider",),
+    "up": ("provider", "engine", "managers", "workers"),
+    "report": ("reports_dir",),
+    "merge": ("reports_dir",),
+}
 
 
 def exit_codes(command: str) -> Iterator[tuple[str, Message]]:

@@ -19,7 +19,7 @@ from swarmdrill._internal.base.settings import OPTIONS
 from swarmdrill._internal.pytestplugin.collecting import project_conftest
 
 SCENARIO_DEST = "swarmdrill_scenario"
-# The ini key by which `swarmdrill drill` says where the user set each option: `swarmdrill_keep=SWARMDRILL_KEEP`.
+# The ini key by which `swarmdrill scenarios` says where the user set each option: `swarmdrill_keep=SWARMDRILL_KEEP`.
 _ORIGINS_INI_KEY = "swarmdrill_origins"
 # The ini keys by which `swarmdrill certify` configures the scenario for a user's procedure.
 DRILL_FILE_INI_KEY, AS_HOST_INI_KEY = "swarmdrill_drill_file", "swarmdrill_publish_as_host"
@@ -41,11 +41,13 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         parser.addini(option.ini_key, help=localized(option.help), default=None)
     for name, meaning in CERTIFY_INI_KEYS.items():
         parser.addini(name, help=f"for `swarmdrill certify`: {meaning}", default="")
-    conftest_help = "for `swarmdrill drill`: the project's conftest.py"
+    conftest_help = "for `swarmdrill scenarios`: the project's conftest.py"
     parser.addini(project_conftest.CONFTEST_INI_KEY, help=conftest_help, default="")
     parser.addini("swarmdrill_command", help="for `swarmdrill export`: the command that repeats the run", default="")
     parser.addini(SUMMARY_FILE_INI_KEY, help="a file for a copy of the conclusions that end the run", default="")
-    parser.addini(_ORIGINS_INI_KEY, help="for `swarmdrill drill`: option names to use in error messages", type="args")
+    parser.addini(
+        _ORIGINS_INI_KEY, help="for `swarmdrill scenarios`: option names to use in error messages", type="args"
+    )
     parser.addini(PRECOLLECTION_INI_KEY, help="for parallel drills: list the scenarios for the controller", type="bool")
     is_loaded_by_conftest = any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin())
     if is_loaded_by_conftest:  # then it is too late for pytest to call `pytest_load_initial_conftests` below

@@ -64,7 +64,7 @@ def require_own_page(reports: Path) -> None:  # the page is the HTML report
 
 
 def junit_file_path(reports: Path) -> Path:
-    """Return the path of `swarmdrill drill`'s JUnit file. Raises UsageProblem if an unrelated file is there."""
+    """Return the path of `swarmdrill scenarios`'s JUnit file. Raises UsageProblem if an unrelated file is there."""
     path = reports / "junit" / "scenarios.xml"
     _require_signature(path, _JUNIT_SIGNATURE, "--reports-dir", reports)
     return path

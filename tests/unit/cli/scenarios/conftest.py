@@ -1,4 +1,4 @@
-"""A user's project for the tests of `swarmdrill drill`."""
+"""A user's project for the tests of `swarmdrill scenarios`."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""`swarmdrill drill` in a user's project: selection, settings and exit status.
+"""`swarmdrill scenarios` in a user's project: selection, settings and exit status.
 
 The ids that `-k` selects are those of the fake built-in scenarios in fakes/reporting/command.py: `all-well` passes,
 `refuted` fails, and `no-lab` has a broken lab. `SCENARIOS` is their source code. `USER_TEST_FILE` is the source

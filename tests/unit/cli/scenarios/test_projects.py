@@ -1,4 +1,4 @@
-"""`swarmdrill drill` uses a user's pytest configuration, conftest.py and procedure fixture.
+"""`swarmdrill scenarios` uses a user's pytest configuration, conftest.py and procedure fixture.
 
 `USER_TEST_FILE` is the source of a user's file with one scenario and one ordinary test, `test_plain`. The built-in
 scenarios are fakes, in the directory `scenarios` beside the project.

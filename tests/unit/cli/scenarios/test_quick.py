@@ -1,4 +1,4 @@
-"""`swarmdrill drill --quick` installs missing tools, runs two fixed scenarios, and answers one question with each. This
+"""`scenarios --quick` installs missing tools, runs two fixed scenarios, and answers one question with each. This
 module also tests that parallel runs print details only with `-v`.
 """
 

@@ -69,7 +69,7 @@ def test_each_failed_or_broken_scenario_gets_its_own_events_and_result(tmp_path:
     assert "worse" not in "".join(files.values())
     for name in ("transcript.txt", "events.jsonl"):
         assert "bad[leader]" in files[name]
-    assert "swarmdrill drill --scenario=bad " in files["index.html"]  # the command that reruns it
+    assert "swarmdrill scenarios --scenario=bad " in files["index.html"]  # the command that reruns it
     assert "start every manager" in files["index.html"]
     assert "<svg" in files["index.html"]  # the chart of the timing
     assert "level=fatal" in files["index.html"]

@@ -38,7 +38,7 @@ def unused_run_id() -> str:
 
 
 def run_fake_drill(name: str, status: str = "passed", exit_status: int = PASSED, days_ago: int = 0) -> None:
-    """Run `swarmdrill drill` with a fake session that stores one scenario in the directory `name`.
+    """Run `swarmdrill scenarios` with a fake session that stores one scenario in the directory `name`.
 
     The scenario is called `name` too, so a failure in shard "a" is reported as "a failed there". `status` is the
     scenario's result, and `exit_status` is that of the command.

@@ -313,5 +313,5 @@ def suggest_command(subcommand: str, provider: str = "") -> str:
     other_provider = provider if provider != default else ""
     if locations.CHECKOUT is not None and locations.project_directory() == locations.CHECKOUT:
         return f"make {subcommand} PROVIDER={other_provider}" if other_provider else f"make {subcommand}"
-    command = "swarmdrill drill --quick" if subcommand == "quickstart" else f"swarmdrill {subcommand}"
+    command = "swarmdrill scenarios --quick" if subcommand == "quickstart" else f"swarmdrill {subcommand}"
     return f"{command} --provider={other_provider}" if other_provider else command

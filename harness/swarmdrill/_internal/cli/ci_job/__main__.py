@@ -48,7 +48,7 @@ def list_images(*argv: str) -> Iterable[str]:
         _, command_line = extract_language_option(argv)
     except UsageProblem:  # the command itself reports it
         return ()
-    if {"-h", "--help"}.intersection(command_line):
+    if {"-h", "--help", "--help-all"}.intersection(command_line):
         return ()
     images = sorted(JobRequirements(command_line).images())
     return [f"{image} {pinned_tag(image) if '@' in image else image}" for image in images]

@@ -1,4 +1,4 @@
-"""Manage the remote hosts of `swarmdrill drill --host` (`swarmdrill hosts setup | doctor | clean`)."""
+"""Manage the remote hosts of `swarmdrill scenarios --host` (`swarmdrill hosts setup | doctor | clean`)."""
 
 import argparse
 from functools import partial
@@ -14,7 +14,7 @@ from swarmdrill._internal.lab.remote.inventory import load_remote_hosts
 
 
 def add_host_options(parser: argparse.ArgumentParser) -> None:
-    """Add `--host` and `--hosts`, which `drill` also uses."""
+    """Add `--host` and `--hosts`, which `scenarios` also uses."""
     add_path(parser, "--hosts", "FILE", message("TOML file that lists the hosts; see docs/scenarios.md"))
     add_repeatable(parser, "--host", "ADDRESS", message("additional SSH host: user@host"))
 

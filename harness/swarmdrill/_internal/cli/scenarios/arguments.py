@@ -1,4 +1,4 @@
-"""Build the command line with which `swarmdrill drill` runs scenarios in pytest, here or on a remote worker."""
+"""Build the command line with which `swarmdrill scenarios` runs scenarios in pytest, here or on a remote worker."""
 
 import ast
 import os

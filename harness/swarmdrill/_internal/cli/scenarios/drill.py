@@ -1,4 +1,4 @@
-"""Run scenarios with pytest, here or on remote hosts, and tell a failure from a broken lab (`swarmdrill drill`)."""
+"""Run scenarios with pytest, here or on remote hosts, and tell a failure from a broken lab (`swarmdrill scenarios`)."""
 
 import argparse
 import shlex
@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     _reject_drill_files(arguments.rest)
-    if Path("drill.yaml").is_file():
+    if "drill" in getattr(arguments, "command_line", ())[:1] and Path("drill.yaml").is_file():
         hint = message("`swarmdrill drill` runs scenarios. To run the drill.yaml here, use `swarmdrill certify`.")
         print(localized(hint), file=sys.stderr)
     status_plugin = ExitStatusPlugin()
@@ -70,7 +70,7 @@ def _reject_drill_files(user_argv: list[str]) -> None:
     for word in (each for each in user_argv if each.endswith((".yaml", ".yml"))):
         if Path(word).resolve() in map(Path.resolve, paths_in_arguments(user_argv)):
             problem = message(
-                "`swarmdrill drill` runs scenarios, which are Python files. For a drill file, run `{command}`.",
+                "Scenarios are Python files. For a drill file, run `{command}`.",
                 command=shlex.join(["swarmdrill", "certify", word]),
             )
             raise UsageProblem(problem)

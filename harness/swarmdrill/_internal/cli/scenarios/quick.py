@@ -1,4 +1,4 @@
-"""Set the host up, run the two central scenarios, and state their conclusions (`swarmdrill drill --quick`)."""
+"""Set the host up, run the two central scenarios, and state their conclusions (`swarmdrill scenarios --quick`)."""
 
 import argparse
 from collections.abc import Sequence

@@ -98,7 +98,7 @@ def _set_up_host(
     # Do the first drill's preparation now: build a box, probe the containers' privileges, compile the scenarios.
     with trace.phase("prepare {hosts:,}", hosts=[host.name]):
         _prepare_one_lab(settings, host)
-        shell.check_output(host, f"{cd} && venv/bin/swarmdrill drill {_remote_options(settings)} --collect-only -q")
+        shell.check_output(host, f"{cd} && venv/bin/swarmdrill scenarios {_remote_options(settings)} --collect-only -q")
 
 
 def _install_wheel(host: RemoteHost, wheel: Path, constraints: Path) -> None:

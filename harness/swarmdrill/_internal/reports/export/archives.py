@@ -100,7 +100,7 @@ def read_last_runs(reports: Path, results: Path) -> list[records.StoredRun]:
         return [records.read_run(results / f"{id_}.json") for id_ in sorted(merged_run_ids)]
     if files := sorted(results.glob("*.json")):  # the names sort by start time
         return [records.read_run(files[-1])]
-    raise UsageProblem(message("{directory}: no stored run found; run `swarmdrill drill` first", directory=results))
+    raise UsageProblem(message("{directory}: no stored run found; run `swarmdrill scenarios` first", directory=results))
 
 
 def export(

@@ -72,7 +72,7 @@ def build_rerun_command(record: ScenarioRecord, run: RunRecord) -> list[str]:
         return []
     is_pytest_node_id = "::" in id_
     return [
-        *("swarmdrill", "drill", id_ if is_pytest_node_id else f"--scenario={id_}"),
+        *("swarmdrill", "scenarios", id_ if is_pytest_node_id else f"--scenario={id_}"),
         *(f"--provider={run.provider}", f"--engine={run.engine}"),
         *(f"--managers={run.managers}", f"--workers={run.workers}"),
         *([f"--procedure={record.procedure}"] if record.procedure else []),

@@ -195,5 +195,5 @@ def rerun_command(run: RunRecord, name: str, procedure: str = "") -> str:
     options += [f"--{option}={value}" for option, value in setup.items() if value != _DEFAULTS[option]]
     if run.daemon_json:
         options.append("--daemon-json=daemon.json")  # a placeholder: runs store the content, not the path
-    program = ["swarmdrill", "drill"] if locations.CHECKOUT is None else [".venv/bin/pytest", "scenarios"]
+    program = ["swarmdrill", "scenarios"] if locations.CHECKOUT is None else [".venv/bin/pytest", "scenarios"]
     return shlex.join([*program, f"--scenario={name}", *options])
