@@ -1,23 +1,91 @@
-"""`swarmdrill verify` and `swarmdrill upgrade` succeed on the smallest lab that exercises each command."""
+"""Each command that reads a user's services or backups succeeds on its smallest lab, and leaks no planted password."""
 
 import json
-from base64 import b64decode
+import shutil
+import subprocess
+import zipfile
+from base64 import b64decode, b64encode
+from contextlib import contextmanager
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
+import yaml
 
-from product.checkout import NEWER_ENGINE, PROVIDER, ROOT
+from product.checkout import BIN, LABS, NEWER_ENGINE, PROVIDER, ROOT
+from product.planted_secrets import PASSWORD, SERVICE_SETTINGS, find_leaks, run_without_leak
+from product.running import wait_until
 from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE, read_recordings
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
-PASSWORD = "planted-password"
+WEB = {
+    **SERVICE_SETTINGS,
+    "image": "nginx",
+    "volumes": ["uploads:/uploads"],
+    "secrets": ["word"],
+    "configs": ["word"],
+    "deploy": {"labels": {"auth": PASSWORD}, "endpoint_mode": "dnsrr"},
+}
+WORD = {"word": {"file": "word"}}
+STACK = {"version": "3.8", "services": {"web": WEB}, "volumes": {"uploads": {}}, "secrets": WORD, "configs": WORD}
+DRILL = """
+version: 1
+name: a copy of the stack and its volume
+stack: compose.yaml
+lab: {managers: 1, network: isolated}
+judge: {ids: any}
+data:
+  volumes: [uploads]
+  seed: [{service: web, run: cp /run/secrets/word /uploads}]
+backup:
+  - run: mkdir -p /srv/backup && cp -a /var/lib/docker/volumes/app_uploads/_data/. /srv/backup
+keep: [/srv/backup]
+disasters: [volumes-lost]
+restore:
+  - run: docker volume create app_uploads && cp -a /srv/backup/. /var/lib/docker/volumes/app_uploads/_data
+"""
+REDEPLOY = (
+    "  - run: docker swarm init --advertise-addr=127.0.0.1 && docker stack deploy -c /srv/backup/compose.yaml app\n"
+)
 
 
-def test_upgrade_of_one_manager_and_one_worker_is_a_go(product):
+def write_stack(directory: Path) -> Path:
+    directory.mkdir(parents=True)
+    (directory / "compose.yaml").write_text(json.dumps(STACK))
+    (directory / "word").write_text(PASSWORD)
+    return directory
+
+
+def test_search_finds_the_password_in_base64_and_archives(tmp_path):
+    (tmp_path / "clean.html").write_bytes(b64encode(b"another password, which was not planted"))
+    (tmp_path / "page.html").write_bytes(b64encode(b'{"Data": "%s"}' % b64encode(PASSWORD.encode())))
+    with zipfile.ZipFile(tmp_path / "run.zip", "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("transcript.txt", f"WORD={PASSWORD}")
+    assert find_leaks(tmp_path) == [f"{tmp_path}/page.html", f"{tmp_path}/run.zip/transcript.txt"]
+
+
+def test_certify_leaks_no_password(product):
+    drill = write_stack(product.tmp_path / "project") / "drill.yaml"
+    drill.write_text(DRILL)
+    run_without_leak(product, "certify", str(drill), reports=product.tmp_path / "reports")
+
+
+def test_verify_drill_leaks_no_password(product):
+    drill = write_stack(product.tmp_path / "project") / "drill.yaml"
+    drill.write_text(DRILL + REDEPLOY)
+    backup = write_stack(product.tmp_path / "backup" / "manager1").parent
+    run_without_leak(product, "verify", f"--drill={drill}", str(backup), reports=product.tmp_path / "reports")
+
+
+def test_upgrade_of_one_manager_and_one_worker_is_a_go_and_leaks_no_password(product):
     reports = product.tmp_path / "reports"
-    drill = ROOT / "examples" / "procedures" / "document" / "drill.yaml"
+    examples = shutil.copytree(ROOT / "examples" / "procedures", product.tmp_path / "examples")
+    compose, drill = examples / "stack" / "compose.yaml", examples / "document" / "drill.yaml"
+    stack = yaml.safe_load(compose.read_bytes())
+    stack["services"]["web"] |= SERVICE_SETTINGS
+    compose.write_text(json.dumps(stack))
     options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", "--managers=1", "--workers=1", f"--drill={drill}")
-    process = product.swarmdrill("upgrade", *options, f"--reports-dir={reports}", seconds=1200)
-    assert process.returncode == 0, process.stdout + process.stderr
+    run_without_leak(product, "upgrade", *options, reports=reports)
     report = json.loads((reports / "upgrade.json").read_bytes())
     # `way_back` lists the tested rollbacks: a downgrade alone, and a downgrade with a restore.
     assert [(rollback["way"], rollback["works"]) for rollback in report["way_back"]] == [
@@ -32,23 +100,51 @@ def test_upgrade_of_one_manager_and_one_worker_is_a_go(product):
         assert {("app_front", "full-size", "manager1"), ("app_front", "full-size", "worker1")} <= working
 
 
-def test_verify_of_one_manager_restores_its_service(product, whole_checkout):
-    backup = product.tmp_path / "manager1.tar.gz"
-    reports = product.tmp_path / "reports"
-    script = (
-        f"docker service create --quiet --no-resolve-image --name web --env WORD={PASSWORD} nginx >/dev/null && "
-        "sudo systemctl stop docker.socket docker && sudo tar -czC /var/lib/docker swarm | base64"
-    )
+@contextmanager
+def docker_context_of_default_lab():
+    """Make `lab` the Docker context of manager1, in a client configuration of its own."""
+    with TemporaryDirectory() as directory, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("DOCKER_CONFIG", directory)
+        socket = Path(directory, "sock")
+        subprocess.run(["docker", "context", "create", "lab", f"--docker=host=unix://{socket}"], check=True)
+        forward = ["ssh", "-F", LABS / "default" / "ssh-config", "-NL", f"{socket}:/run/docker.sock", "manager1"]
+        with subprocess.Popen(forward) as tunnel:
+            try:
+                wait_until(socket.exists, "tunnel")
+                yield
+            finally:
+                tunnel.terminate()
+
+
+def test_upgrade_verify_and_other_readers_of_a_swarm_and_its_backup_leak_no_password(product, whole_checkout):
+    backup, draft = product.tmp_path / "manager1.tar.gz", product.tmp_path / "draft"
+    deploy = f"printf {PASSWORD} > word && echo '{json.dumps(STACK)}' | docker stack deploy --detach=false -c - app"
+    back_up = "systemctl stop docker.socket docker && tar -czC /var/lib/docker swarm | base64"
+    draft.mkdir()
     try:
         up = product.start("up", f"--provider={PROVIDER}", "--managers=1")
         assert up.wait() == 0, up.text()
-        backup.write_bytes(b64decode(product.swarmdrill("ssh", "manager1", "--", script).stdout))
+        run_without_leak(product, "ssh", "manager1", "--", deploy)
+        with docker_context_of_default_lab(), (draft / "output.txt").open("w") as output:
+            run_without_leak(product, "upgrade", "--check-context=lab", f"--to={NEWER_ENGINE}", "--verbose")
+            init = [BIN / "swarmdrill", "init", "--from-context=lab"]
+            subprocess.run(init, cwd=draft, stdout=output, stderr=output, check=True)
+        backup.write_bytes(b64decode(product.swarmdrill("ssh", "manager1", "--", back_up).stdout))
     finally:
         product.swarmdrill("down")
-    process = product.swarmdrill("verify", str(backup), "--json", f"--reports-dir={reports}")
-    assert process.returncode == 0, process.stdout + process.stderr
-    assert [each["runs"] for each in json.loads(process.stdout)["objects"] if each["name"] == "web"] == [True]
+    assert find_leaks(draft) == []
+    for options in (["--json"], ["--history"]):
+        assert "app_web" in run_without_leak(product, "inspect", str(backup), *options).stdout
+    difference = product.swarmdrill("diff", str(ROOT / "examples/guides/state-backup/manager1.tar.gz"), str(backup))
+    assert "app_web" in difference.stdout
+    assert PASSWORD not in difference.stdout + difference.stderr
+
+    reports = product.tmp_path / "verify"
+    process = run_without_leak(product, "verify", str(backup), "--json", reports=reports)
+    assert [each["runs"] for each in json.loads(process.stdout)["objects"] if each["name"] == "app_web"] == [True]
     (recording,) = read_recordings((reports / OBSERVATIONS_FILE).read_bytes())
     # `scheduling` is the error of a test task, and is empty if the task ran.
     assert recording.checkpoints[0].observation.scheduling == ""
-    assert PASSWORD not in (reports / OBSERVATIONS_FILE).read_text()
+
+    options = (f"--from-backup={backup}", f"--to={NEWER_ENGINE}")
+    run_without_leak(product, "upgrade", *options, reports=product.tmp_path / "upgrade")
