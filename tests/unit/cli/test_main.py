@@ -155,7 +155,7 @@ def run_swarmdrill(*argv: str, cwd: Path, program: str = "") -> str:
 def test_unknown_command_error_lists_the_valid_ones(capsys: pytest.CaptureFixture[str], argv: list[str]) -> None:
     assert main(argv) == ExitStatus.BAD_REQUEST
     error = capsys.readouterr().err
-    assert error.startswith("swarmdrill: unknown command 'frob'; choose from init, certify, setup, ")
+    assert error.startswith("swarmdrill: unknown command 'frob'; choose from scenarios, init, certify, ")
     assert "release" not in error, "internal commands must not be listed"
 
 
