@@ -42,6 +42,11 @@ outputs:
       For certify: restores, restores-with-losses, does-not-restore, or unknown (also if there is no certificate).
       For a rehearsed upgrade: go, no-go or unknown. Otherwise: passed, failed or unknown.
     value: ${{ steps.drill.outputs.verdict }}
+  unproven:
+    description: >-
+      The number of listed stores and traffic steps that are not proven, including accepted ones. It is empty if the
+      run judged no drill file.
+    value: ${{ steps.drill.outputs.unproven }}
   junit:
     description: A pattern that matches the JUnit reports. It is empty if there are none.
     value: ${{ steps.drill.outputs.junit }}

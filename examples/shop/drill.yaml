@@ -1,7 +1,7 @@
 # Backs up a whole application with restic to S3, and restores it on empty machines. See README.md.
 # It fails the fault backup-damaged: each part is restored without first checking the whole repository.
 # It is warned of: quorum-lost-in-backup
-version: 1
+version: 2
 name: shop
 stacks: [{name: shop, file: compose.yaml}]
 lab: {managers: 1, workers: 1, network: isolated, packages: [restic]}

@@ -1,4 +1,4 @@
-version: 1
+version: 2
 name: nightly dump
 stack: compose.yaml                  # deployed as the stack `app`
 lab: {managers: 1, workers: 1, network: isolated}

@@ -1,4 +1,4 @@
-version: 1
+version: 2
 name: a backup with an upload
 stack: compose.yaml
 lab: {managers: 1, network: isolated}

@@ -1,4 +1,4 @@
-version: 1
+version: 2
 name: a copy made by a service
 stack: compose.yaml
 lab: {managers: 1, network: isolated}

@@ -3,7 +3,7 @@
 # It fails the faults: destination-full, destination-down, interrupted, backup-damaged
 # About the faults: Tested with one manager.
 # It is warned of: quorum-lost-in-backup
-version: 1
+version: 2
 name: an Ansible playbook
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -4,7 +4,7 @@
 # It fails the faults: destination-full, killed
 # About the faults: Tested with one manager. Not tested: interrupted, backup-damaged.
 # It is warned of: nothing
-version: 1
+version: 2
 name: exported through the API, and created again
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -3,7 +3,7 @@
 # It fails the faults: destination-full, interrupted, killed
 # About the faults: Tested with one manager.
 # It is warned of: nothing
-version: 1
+version: 2
 name: deployed again from its files
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -4,7 +4,7 @@
 # It fails the faults: destination-full, destination-down, interrupted
 # About the faults: Not tested: backup-damaged.
 # It is warned of: nothing
-version: 1
+version: 2
 name: one backup, a new cluster forced from it
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -3,7 +3,7 @@
 # Read examples/procedures/README.md before using this in production.
 # It fails the faults: destination-full, destination-down, interrupted, killed, backup-damaged
 # It is warned of: nothing
-version: 1
+version: 2
 name: ssh from outside, one manager after another
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -4,7 +4,7 @@
 # It fails the faults: interrupted
 # About the faults: Not tested: destination-full, backup-damaged.
 # It is warned of: hot-copy
-version: 1
+version: 2
 name: copied again until it stays the same
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -3,7 +3,7 @@
 # It fails the faults: destination-full, destination-down, interrupted
 # About the faults: Not tested: the others.
 # It is warned of: quorum-lost-in-backup
-version: 1
+version: 2
 name: a locked swarm
 stack: ../stack/compose.yaml
 lab: {network: isolated, autolock: true}

@@ -3,7 +3,7 @@
 # It fails the faults: destination-full, destination-down, interrupted, killed
 # About the faults: Tested with one manager. backup-damaged does not apply.
 # It is warned of: quorum-lost-in-backup
-version: 1
+version: 2
 name: new machines with the old addresses
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -2,7 +2,7 @@
 # Read examples/procedures/README.md before using this in production.
 # It fails the faults: backup-damaged
 # It is warned of: nothing
-version: 1
+version: 2
 name: a registry, copied over ssh
 stack: compose.yaml
 lab: {managers: 1, network: isolated}

@@ -2,7 +2,7 @@
 # Read examples/procedures/README.md before using this in production.
 # It fails the faults: node-down, interrupted, killed, backup-damaged
 # It is warned of: quorum-lost-in-backup
-version: 1
+version: 2
 name: a restic repository
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -4,7 +4,7 @@
 # It fails the faults: destination-full
 # About the faults: With backup-damaged, Docker crashes on the truncated copy.
 # It is warned of: nothing
-version: 1
+version: 2
 name: a rolling backup, the newest copy forced
 stack: ../stack/compose.yaml
 lab: {network: isolated}

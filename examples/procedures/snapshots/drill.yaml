@@ -3,7 +3,7 @@
 # Read examples/procedures/README.md before using this in production.
 # About the faults: No fault applies to a Python procedure.
 # It is warned of: nothing
-version: 1
+version: 2
 name: snapshots of the machines
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -4,7 +4,7 @@
 # It fails the faults: interrupted
 # About the faults: Tested with one manager. An interruption leaves Docker stopped.
 # It is warned of: quorum-lost-in-backup
-version: 1
+version: 2
 name: tar with checksums
 stack: ../stack/compose.yaml
 lab: {network: isolated}

@@ -2,7 +2,7 @@
 # Read examples/procedures/README.md before using this in production.
 # It fails the faults: interrupted, backup-damaged
 # It is warned of: quorum-lost-in-backup
-version: 1
+version: 2
 name: state and volumes of every node
 stack: compose.yaml
 lab: {managers: 1, workers: 1, network: isolated}

@@ -98,7 +98,7 @@ def test_job_signs_with_the_secret_and_exits_with_the_drills_status(
     assert files_with_private_key(runner) == []
     assert "PRIVATE KEY" not in run.log
     if job is github:
-        assert run.outputs["verdict"] == verdict
+        assert (run.outputs["verdict"], run.outputs["unproven"]) == (verdict, "0")
         assert (r"**Fail** nobody leads \[no-leader\]" in run.summary) is (verdict == "does-not-restore")
         assert "No verdict" not in run.summary
 

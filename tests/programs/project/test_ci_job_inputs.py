@@ -234,7 +234,7 @@ def test_failed_setup_is_no_verdict_on_the_backup(runner):
     script(runner.home / "bin" / "swarmdrill", "exit 1")
     run = runner.github()
     assert run.status == NO_VERDICT_STATUS
-    assert run.outputs == {"verdict": "unknown", "junit": ""}
+    assert run.outputs == {"verdict": "unknown", "unproven": "", "junit": ""}
     assert runner.gitlab().status == NO_VERDICT_STATUS
     assert "rm --force --volumes the-container" in runner.read("docker")
 

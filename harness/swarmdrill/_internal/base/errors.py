@@ -50,6 +50,10 @@ class LabBroken(SwarmdrillError):
     """
 
 
+class NotProven(LabBroken):
+    """The lab worked, but a drill lacks the proof that a pass needs. It shares the exit status of an unknown result."""
+
+
 class ClaimRefuted(SwarmdrillError, AssertionError):
     """An observation contradicts what the scenario expected of a claim."""
 

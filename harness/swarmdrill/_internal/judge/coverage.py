@@ -1,5 +1,5 @@
-"""Build the coverage table, which has one row for each image and store (volume or bind mount). A row says restored,
-lost, excluded, not checked (no evidence either way) or not exercised (the drill did not test its restore).
+"""Build the coverage table, which has one row for each image and store (volume or bind mount). A row says back,
+lost, not proven (no evidence either way) or not tested (the disaster spared it, or the drill excludes it).
 
 A checkpoint pairs the observation after a backup or the restore with the baseline: the state at the last backup.
 A copy is the live store on one node, not a backup of it. An original is a copy as it was in the baseline.
@@ -7,8 +7,10 @@ A query is a command that prints an application's data. A stand-in replaces an i
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.databases import compare_databases
 from swarmdrill._internal.judge.evidence_order import Evidence, advise_on_doubt, find_losses, weigh
 from swarmdrill._internal.judge.images import check_registry
@@ -16,6 +18,12 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.results import Coverage, CoverageRow, NotChecked
 from swarmdrill._internal.judge.task_errors import is_missing_image_error
+
+
+class UnprovenStore(NamedTuple):
+    store: Store
+    why: str
+    advice: Message | None
 
 
 def build_coverage_table(checkpoints: Sequence[Checkpoint]) -> Iterator[CoverageRow]:
@@ -61,17 +69,23 @@ def find_unlisted_losses(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
 def find_unproven_data(checkpoints: Sequence[Checkpoint], *, strict_only: bool = False) -> Iterator[Reason]:
     """Warn of each store under `data:` that the disaster destroyed and whose restore could not be confirmed.
 
-    `strict_only` selects those that strict mode rejects, ignoring databases that `data.databases` does not list.
+    `strict_only` selects those that strict mode rejects in version 1, which ignores databases that are not listed.
     """
-    by_store: dict[str, Reason] = {}
+    for store, why, advice in list_unproven_stores(checkpoints, strict_only=strict_only):
+        text = message("{name}: {why}", name=str(store), why=why)
+        yield Reason(Cause.DATA_NOT_PROVEN, text, evidence=(text,), subject=str(store), specific_advice=advice)
+
+
+def list_unproven_stores(checkpoints: Sequence[Checkpoint], *, strict_only: bool = False) -> list[UnprovenStore]:
+    by_name: dict[str, UnprovenStore] = {}
     for count, checkpoint in enumerate(checkpoints, 1):
         control = checkpoint.observation.data.control if checkpoint.observation.data else None
         if count == len(checkpoints) or (control and control.was_tried):  # an earlier round may have lost it for good
-            by_store |= {each.subject: each for each in _find_unproven(checkpoints[:count], strict_only=strict_only)}
-    yield from by_store.values()
+            by_name |= {each.store.name: each for each in _find_unproven(checkpoints[:count], strict_only=strict_only)}
+    return [*by_name.values()]
 
 
-def _find_unproven(checkpoints: Sequence[Checkpoint], *, strict_only: bool) -> Iterator[Reason]:
+def _find_unproven(checkpoints: Sequence[Checkpoint], *, strict_only: bool) -> Iterator[UnprovenStore]:
     data = checkpoints[-1].baseline.data
     for store in [each for each in data.stores if each.is_listed and data.destroyed_copies(each)]:
         evidence = Evidence(store, checkpoints, includes_warnings=False)
@@ -80,9 +94,7 @@ def _find_unproven(checkpoints: Sequence[Checkpoint], *, strict_only: bool) -> I
             evidence = Evidence(store, checkpoints)
             status, why = weigh(evidence)
         if status is Coverage.NOT_CHECKED:
-            text = message("{name}: {why}", name=str(store), why=why)
-            advice = advise_on_doubt(evidence)
-            yield Reason(Cause.DATA_NOT_PROVEN, text, evidence=(text,), subject=str(store), specific_advice=advice)
+            yield UnprovenStore(store, why, advise_on_doubt(evidence))
 
 
 def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:

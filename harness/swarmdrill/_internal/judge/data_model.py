@@ -139,6 +139,7 @@ class QueryResult:
     candidates: tuple[str, ...] = ()  # the stores that the query may have read, if `store` could not be determined
     problem: Text = ""  # why this result cannot serve as a baseline
     trivial: bool = False  # the output is the same without the backed-up data, so it cannot prove a restore
+    was_hit: bool = field(default=False, kw_only=True)  # after the disaster, it no longer gave that output
 
     def covers(self, store: Store) -> bool:
         """Return whether the query reads `store`, or the store that encloses `store`."""

@@ -16,7 +16,7 @@ from swarmdrill._internal.judge.swarm_settings import find_lost_settings
 
 def find_data_warnings(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
     """Yield the warnings about the last restore. A store that is not back gets none, since its loss says more."""
-    yield from _find_failed_traffic(checkpoints)
+    yield from find_failed_traffic(checkpoints)
     # Cover all rounds, because a later one starts from the rebuilt swarm.
     lost_settings = (each for one in checkpoints for each in find_lost_settings(one.baseline, one.observation))
     yield from {each.text: each for each in lost_settings}.values()
@@ -32,8 +32,8 @@ def find_data_warnings(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
             yield from _find_newer_databases(store, checkpoint)
 
 
-def _find_failed_traffic(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
-    """Cover all rounds, because a step that has stopped working is not tried after the next restore."""
+def find_failed_traffic(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
+    """Warn of each traffic step that kept failing after the restore of any round."""
     for step, why in {step: why for each in checkpoints for step, why in each.failed_traffic.items()}.items():
         text = message("{step} worked before the disaster, but not after the restore: {why}", step=step, why=why)
         yield Reason(Cause.TRAFFIC_FAILED, text, evidence=(text,), subject=step)

@@ -54,6 +54,7 @@ class Database:
     left_out: tuple[LeftOut, ...] = ()  # by its `ignore` patterns
     damaged_rows: int | None = None  # how many `data-damaged` deleted or changed; None after another disaster
     has_writer_failed: bool = False  # it was meant to run, and could not
+    was_hit: bool = False  # it has no store, and the disaster damaged it or ended its container
 
     def __str__(self) -> str:
         return f"database {self.name}"

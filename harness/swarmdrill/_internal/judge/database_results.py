@@ -63,6 +63,8 @@ class DatabaseResult:
     """The volumes and bind mounts that hold it."""
     rows_damaged: int | None = None
     """The rows that `data-damaged` deleted or changed. The others may never have left the database."""
+    was_spared: bool = False
+    """Whether the disaster left it intact, so that its counts say nothing about the backup."""
 
     def describe(self) -> Message:
         parts = [*self._describe_rows()]
@@ -74,7 +76,7 @@ class DatabaseResult:
             parts.append(message("recovery point: {seconds:.1f} s", seconds=self.recovery_point))
         if self.writes_blocked is not None:
             parts.append(message("writes blocked: {seconds:.1f} s", seconds=self.writes_blocked))
-        return message("database {name} ({parts:;})", name=self.name, parts=parts or [message("not checked")])
+        return message("database {name} ({parts:;})", name=self.name, parts=parts or [message("not proven")])
 
     def _describe_rows(self) -> Iterator[Message]:
         if self.rows_matched is None:  # also in a certificate of an earlier version
@@ -142,6 +144,7 @@ def summarize_databases(checkpoints: Sequence[Checkpoint]) -> Iterator[DatabaseR
                 lag=None if are_writes_spared else state.lag,
                 rows_damaged=database.damaged_rows,
                 stores=tuple(database.stores),
+                was_spared=database.damaged_rows == 0 or (each.was_spared and not database.was_hit),
                 writes_blocked=database.writes.longest_wait if database.writes else None,
                 rows_deleted_later=count_deleted_rows(contents) - unexcused if contents else None,
                 **(account_for_rows(contents, excesses) | _account_for_objects(contents.objects) if contents else {}),

@@ -3,7 +3,7 @@
 Unlike in a lab drill, the swarm was never observed before, so a `Baseline` supplies only settings, not a past state.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.judge.expectation_model import (
@@ -17,6 +17,7 @@ from swarmdrill._internal.judge.expectation_model import (
 from swarmdrill._internal.judge.expected_databases import check_restored_database, find_unchecked_parts
 from swarmdrill._internal.judge.failing_tasks import SCALED_DOWN_ADVICE
 from swarmdrill._internal.judge.observation import Baseline, Observation, Service
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
@@ -188,6 +189,36 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
         yield NotChecked(message("service {service}", service=service), why, required=True)
     for name, reason in expectations.skipped_probes.items():
         yield NotChecked(message("probe {probe}", probe=name), reason, required=True)
+
+
+def find_unproven_expectations(now: Observation, not_checked: Iterable[NotChecked]) -> Iterator[MissingProof]:
+    """Yield the required checks of listed data that could not run."""
+    if (expectations := now.expectations) is None:
+        return
+    names: dict[str, str] = {each.name: each.name for each in expectations.volumes or ()}
+    names |= {message("database {name}", name=each.service): each.service for each in expectations.databases}
+    for query in expectations.queries or ():
+        names[_describe_query(query)] = names[message("service {service}", service=query.service)] = query.name
+    for each in not_checked:
+        if each.required and each.what in names:
+            yield MissingProof(each.what, each.why, accept_as=(names[each.what],))
+
+
+def find_unproven_databases(now: Observation) -> Iterator[MissingProof]:
+    """Yield each listed database whose rows the application may have created as it started."""
+    if (expectations := now.expectations) is None:
+        return
+    queried = {each.service for each in expectations.queries or () if each.outcome is not QueryOutcome.NO_EXPECTATION}
+    for each in expectations.databases:
+        if each.is_listed and each.rows and each.service not in queried:
+            yield MissingProof(
+                message("database {name}", name=each.service),
+                message("It has rows, but so can a new installation"),
+                message(
+                    "Add a query in that service to data.queries, with a `min` or `max_age` that only real data meets."
+                ),
+                accept_as=(each.service,),
+            )
 
 
 def find_assumptions(now: Observation) -> Iterator[Message]:

@@ -209,7 +209,7 @@ class Cause(StrEnum):
     DATA_NOT_PROVEN = (
         "data-not-proven",
         Severity.WARNING,
-        "The disaster destroyed data that `data` lists, and nothing shows that the application has it back.",
+        "Nothing shows that data which `data` lists is back. The verdict is unknown, unless the drill accepts that.",
         message(
             "For a database, do what the finding says. For other data, add test data with data.seed and a query that "
             "reads it, restore files before their service starts, and mount the volume where the application writes."
@@ -382,7 +382,8 @@ class Cause(StrEnum):
     TRAFFIC_FAILED = (
         "traffic-failed",
         Severity.WARNING,
-        "A step of `data.traffic` worked before the disaster, and keeps failing after the restore.",
+        "A step of `data.traffic` worked before the disaster, and keeps failing after the restore. The verdict is "
+        "unknown, unless the drill accepts that.",
         message(
             "Check whether the restore brings back a lock or a maintenance mode, and end it in the last step. "
             "If the traffic needs something from its old container, such as a login, let it create that again."

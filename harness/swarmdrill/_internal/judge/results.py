@@ -48,11 +48,11 @@ class Coverage(StrEnum):
 
     def describe(self) -> Message:
         return {
-            Coverage.RESTORED: message("restored"),
+            Coverage.RESTORED: message("back"),
             Coverage.LOST: message("lost"),
-            Coverage.NOT_EXERCISED: message("not exercised"),
-            Coverage.NOT_CHECKED: message("not checked"),
-            Coverage.EXCLUDED: message("excluded"),
+            Coverage.NOT_EXERCISED: message("not tested"),
+            Coverage.NOT_CHECKED: message("not proven"),
+            Coverage.EXCLUDED: message("not tested (excluded)"),
         }[self]
 
 

@@ -10,6 +10,7 @@ from pydantic.dataclasses import dataclass
 from swarmdrill._internal.base.events import Looked, LooksBegan
 from swarmdrill._internal.base.serialization import RedactedText
 from swarmdrill._internal.judge.database_results import DatabaseResult
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import AtFault, DrillVerdict, Reason, Severity
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
 from swarmdrill._internal.pipeline.request.drill_file import CustomName, Disaster, DisasterName
@@ -215,6 +216,8 @@ class DrillOutcome:
     load_balancers: Sequence[RedactedText] = ()  # the VIPs and ingress ports that worked after the restore
     course: DrillCourse | None = None
     lost_machines: Sequence[str] = ()  # those that the disaster destroyed, in any round
+    missing_proof: Sequence[MissingProof] = ()
+    untested: Sequence[MissingProof] | None = None  # the listed data that the disaster spared; None without a restore
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

@@ -26,6 +26,7 @@ from swarmdrill._internal.pipeline.execution.provisioning import carried_path
 from swarmdrill._internal.pipeline.execution.steps import PROCEDURE_DIRECTORY
 from swarmdrill._internal.pipeline.init_scripts import check_init_scripts
 from swarmdrill._internal.pipeline.monitoring import probe_counts
+from swarmdrill._internal.pipeline.proof_rule import find_acceptance_errors, warn_of_untested_data
 from swarmdrill._internal.pipeline.request.doubtful_values import find_doubtful_values
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill, Step
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
@@ -138,11 +139,16 @@ def check_drill(
     shared_stores: set[str] = set()
     if len(result.stacks) == len(spec.all_stacks):  # every stack was loaded
         declared = DeclaredData(drill, result.stacks)
-        result.problems += [*declared.problems(), *find_service_step_errors(declared)]
+        result.problems += [
+            *declared.problems(),
+            *find_service_step_errors(declared),
+            *find_acceptance_errors(declared),
+        ]
         with result.collect_problems():
             daemon, (has_own_kernel, _why) = daemon_json.load_daemon_config(settings), provider.can(OWN_CLOCK)
             result.problems += find_share_errors(declared, daemon, has_own_kernel=has_own_kernel)
         result.problems += redirection.find_redirect_errors(drill, result.stacks)
+        result.warnings += warn_of_untested_data(declared, lab.nodes) if causes_disasters else ()
         result.warnings += declared.warnings(causes_disasters=causes_disasters)
         result.warnings += find_unused_shares(declared)
         shared_stores = {each.name for each in declared.mounts if declared.shared_path_of(each.name)}

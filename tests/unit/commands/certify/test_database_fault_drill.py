@@ -59,3 +59,22 @@ def test_a_database_that_fails_at_its_next_start_fails_the_fault_drill(fake_time
         assert project.run("certify", "--fault=destination-down") == 1
         report = project.read_report("certificate.json")["faults"]
     assert "works until the service's next restart" in json.dumps(report)
+
+
+@pytest.mark.parametrize(("accepted", "status"), [([], 3), (["db"], 0)])
+def test_version_2_needs_proof_after_the_faults(fake_time, tmp_path, accepted, status):
+    def restore(shell):
+        with database.editing() as content:
+            content.update(json.loads(shell.read("dump")))
+
+    with simulated_project(fake_time, tmp_path) as project:
+        database, shell = FakeDatabase(project), BackupShell(project.world)
+        project.when("disaster", lambda: database.reading.update(replica=True))
+        VolumeFiles(project.world)
+        backup = shell.step(lambda shell: shell.write("dump", json.dumps(database.content)))
+        steps = {"backup": [backup], "restore": [shell.step(restore)], "keep": [DESTINATION]}
+        data = {"databases": ["db"], "seed": [{"run": "add-order"}], "accept_unproven": accepted}
+        project.write_stack({"db": DATABASE})
+        project.write_drill(steps | {"version": 2, "data": data, "disasters": ["volumes-lost"]})
+        assert project.run("certify", "--fault=destination-down") == status
+        assert project.read_report("certificate.json")["unproven"] == ["volume app_data"]

@@ -479,9 +479,9 @@ def test_an_added_table_is_not_damaged_data_but_must_go(drill, restore, result):
 
 
 @pytest.mark.parametrize(
-    ("fails_from", "warnings"), [(AFTER_RESTORE, ["traffic-failed"]), (AFTER_BACKUP, []), ("", [])]
+    ("fails_from", "warnings"), [(AFTER_RESTORE, ["traffic-failed"]), (AFTER_BACKUP, ["traffic-failed"]), ("", [])]
 )
-def test_traffic_that_only_the_restore_broke_is_a_warning(drill, fails_from, warnings):
+def test_traffic_that_fails_after_the_restore_is_a_warning_in_version_1(drill, fails_from, warnings):
     traffic = FakeTraffic(drill.project)
     if fails_from:
         drill.project.when(fails_from, lambda: setattr(traffic, "status", 1))

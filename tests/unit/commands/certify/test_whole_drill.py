@@ -279,7 +279,8 @@ def test_unproven_data_is_unknown_in_strict_mode(lab: SimulatedLab) -> None:
     outcome = lab.drill(**VOLUME_DRILL, data=UNPROVABLE_DATA, strict=True)
 
     assert outcome.verdict == "unknown"
-    assert [*outcome.unknown_causes] == ["Strict mode requires evidence for volume app_data"]
+    (cause,) = outcome.unknown_causes
+    assert cause.startswith("volume app_data is not proven: ")
     assert findings(outcome) == [("data-not-proven", "")]
 
 

@@ -367,6 +367,23 @@ def test_a_lost_database_write_is_no_go(upgrade, lost, result):
     assert sum("the live database lost" in each for each in before_rollback) == lost
 
 
+@pytest.mark.parametrize(
+    ("version", "accepted", "status", "ruling"),
+    [(1, [], 0, "tolerated"), (2, [], 3, "refused"), (2, ["db"], 0, "accepted")],
+)
+def test_version_2_needs_proof_of_the_listed_data(upgrade, version, accepted, status, ruling):
+    database = FakeDatabase(upgrade.project)
+    upgrade.when("test rollback", lambda: database.reading.update(replica=True))
+    assert upgrade.run(version=version, data=DATA | {"databases": ["db"], "accept_unproven": accepted}) == [status]
+    assert [(each["name"], each["ruling"]) for each in upgrade.report["missing_proof"]] == [("volume app_data", ruling)]
+
+
+def test_version_2_passes_with_intact_data(upgrade):
+    FakeDatabase(upgrade.project)
+    assert upgrade.run(version=2, data=DATA | {"databases": ["db"]}) == [0]
+    assert upgrade.report["missing_proof"] == []
+
+
 @pytest.mark.parametrize("path", ["/srv/data", "/mnt/data"])
 def test_replaced_node_keeps_its_bind_mounts(upgrade, path):
     project, daemon = upgrade.project, upgrade.world.daemons["manager1"]

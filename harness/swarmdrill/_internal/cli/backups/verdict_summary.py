@@ -1,12 +1,14 @@
 """Publish the verdict of `swarmdrill verify` and its reasons in the job summary of GitHub Actions."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.cli import command_result
 from swarmdrill._internal.commands.verify.report import BackupVerdict
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.reports.answer import Answer, Row
+from swarmdrill._internal.reports.proof import qualify_headline
 
 _HEADINGS = {
     BackupVerdict.GOOD: message("✓ the restore succeeded"),
@@ -16,8 +18,13 @@ _HEADINGS = {
 
 
 def publish_verification(
-    verdict: BackupVerdict, rows: Iterable[Row], terminal_lines: Iterable[str] = (), *, heading: Message | None = None
+    verdict: BackupVerdict,
+    rows: Iterable[Row],
+    terminal_lines: Iterable[str] = (),
+    *,
+    heading: Message | None = None,
+    missing: Sequence[MissingProof] = (),
 ) -> None:
-    heading = heading or _HEADINGS[verdict]
+    line = qualify_headline(heading or _HEADINGS[verdict], missing)
     details = "\n".join(map(localized, terminal_lines))
-    command_result.publish(command_result.CommandResult(heading, details=details, answers=[Answer("", [*rows])]))
+    command_result.publish(command_result.CommandResult(line, details=details, answers=[Answer("", [*rows])]))

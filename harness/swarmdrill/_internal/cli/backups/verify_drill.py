@@ -11,6 +11,7 @@ from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli import launcher
+from swarmdrill._internal.cli.added_results import add_skipped_cases
 from swarmdrill._internal.cli.backups import unlock
 from swarmdrill._internal.cli.backups.verdict_summary import publish_verification
 from swarmdrill._internal.cli.backups.verify_in_lab import find_image_archives, single_use_settings
@@ -71,11 +72,12 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         # Write the metrics even after a bad request, or the verdict of an earlier run would stay.
         if arguments.metrics:
             metrics.write_for_drill(result, arguments.metrics)
+    add_skipped_cases(result.missing_proof, settings)
     if arguments.json:
         print(result.to_json().decode(), end="")
     else:
         print(*report.format_result(result, settings.reports_dir, Style.of_stdout()), sep="\n")
-    publish_verification(result.verdict, report.answer_rows(result, settings.reports_dir))
+    publish_verification(result.verdict, report.answer_rows(result, settings.reports_dir), missing=result.missing_proof)
     return result.verdict.exit_status
 
 
@@ -234,4 +236,5 @@ def _with_judgement(result: DrillVerification, judgement: Judgement) -> DrillVer
         unknown_causes=judgement.unknown_causes,
         not_checked=judgement.not_checked,
         assumptions=judgement.assumptions,
+        missing_proof=judgement.missing_proof,
     )

@@ -13,9 +13,10 @@ from pathlib import Path
 
 from swarmdrill._internal.base import languages, locations
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
-from swarmdrill._internal.base.messages import Message, message, quoted
+from swarmdrill._internal.base.messages import Message, join_messages, message, quoted
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli import batches, command_result, launcher
+from swarmdrill._internal.cli.added_results import add_failed_case, add_skipped_cases
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, read_requested_settings, with_drill_options
 from swarmdrill._internal.cli.certify.inputs import InputDigests, procedure_files, pull_images
@@ -32,6 +33,8 @@ from swarmdrill._internal.cli.screens import is_terminal
 from swarmdrill._internal.commands.certify.certificate import default_key, files
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, add_faults, build_certificate
 from swarmdrill._internal.commands.certify.certificate.faults import combine_reports
+from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
+from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.recording import write_recordings
 from swarmdrill._internal.lab.machines import daemon_json
@@ -81,7 +84,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_option(parser, "--side-by-side", "N", parallel_help, default="auto")
     add_flag(parser, "--publish-as-host", message("publish all ports in host mode, for labs without an ingress mesh"))
     add_flag(parser, "--stand-in", message("run a stand-in for every service whose image is not in `images`"))
-    text = message("return no `keep` path or bind content from a lost disk, and exit 3 if listed data is not proven")
+    text = message("return no `keep` path or bind content from a lost disk")
     add_flag(parser, "--strict", text)
     add_flag(parser, "--check", message("only validate the drill and its stacks; boot no lab"))
     add_path(parser, "--key", "FILE", message("private signing key (see `keygen`)"))
@@ -215,7 +218,7 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
     settings = with_custom_engine(derive_settings(drill, arguments, repeat=arguments.trials), arguments)
     preflight, procedure_paths = _run_preflight(drill, arguments, settings)
     test_storage = confirm_test_storage(drill, preflight.stacks)
-    faults = select_faults(arguments, drill.drill)
+    faults = select_faults(arguments, drill.drill, settings.managers)
     disasters = [] if has_only_faults(arguments) else _select_disasters(arguments, drill)
     pull_images(drill, preflight.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
     inputs = InputDigests(drill, preflight.stacks, procedure_paths, settings.daemon_json)  # hashes the input files
@@ -261,12 +264,17 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
         observations_digest=write_recordings(settings.reports_dir, (each.recording for each in job.results)),
     )
     certificate = add_faults(certificate, drill, _combine_fault_reports(job, arguments.trials))
+    verdict_of_labs = certificate.verdict
+    certificate = add_missing_proof(certificate, drill.drill, job.results)
     # A drill that has dropped a disaster since its last pass fails once, so that the loss of coverage is noticed.
     removed_by_drill = files.find_removed_disasters([certificate], settings.reports_dir, *arguments.batch_dir)
     removed_disasters = removed_by_drill.get(certificate.name, ())
     files.write(certificate, settings.reports_dir, key, languages.resolve_language(None))
     if removed_disasters:
         report_removed_disasters(removed_disasters, settings)
+    add_skipped_cases(certificate.missing_proof, settings)
+    if certificate.verdict is not verdict_of_labs:
+        add_failed_case(join_messages(list_refusals(certificate.missing_proof)), settings, is_unknown=True)
     has_findings = certificate.reasons or certificate.verdict is not DrillVerdict.RESTORES
     names = deliver_names(job.private_names if has_findings else (), arguments, settings)
     _print_verdict(certificate, removed_disasters, settings, names)

@@ -7,29 +7,19 @@ from dataclasses import replace
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus
-from swarmdrill._internal.base.messages import message, message_from_error
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli.added_results import add_failed_case
 from swarmdrill._internal.cli.certify.output import removed_disasters_message
-from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.reports.allure import page
-from swarmdrill._internal.reports.fleet import batch, merged_files
+from swarmdrill._internal.reports.fleet import batch
 from swarmdrill._internal.reports.fleet.merged_batch import MergedBatch
 
 
 def report_removed_disasters(disasters: Sequence[DisasterName], settings: Settings) -> None:
-    """Add a failure for the removed disasters to the JUnit and Allure results, and regenerate the HTML report."""
-    reports = settings.reports_dir
-    merged_files.add_failure(removed_disasters_message(disasters), reports)
-    html_report = reports / "html" / "index.html"
-    if html_report.exists():
-        html_report.unlink()
-        try:
-            page.generate(reports / merged_files.ALLURE_RESULTS_DIR, html_report.parent, settings.report_trends)
-        except page.ReportError as problem:
-            print_to_stderr(message_from_error(problem))
+    add_failed_case(removed_disasters_message(disasters), settings)
 
 
 def fail_jobs_with_removed_disasters(merged: MergedBatch, *directories: Path) -> MergedBatch:

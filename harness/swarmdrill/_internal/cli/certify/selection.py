@@ -9,7 +9,9 @@ from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
 from swarmdrill._internal.pipeline.request.faults import ALL_FAULTS, MIN_MANAGERS_FOR_ELECTION, select_applicable
 
 
-def select_faults(arguments: argparse.Namespace, drill: Drill) -> list[Fault]:
+def select_faults(
+    arguments: argparse.Namespace, drill: Drill, managers: int = MIN_MANAGERS_FOR_ELECTION
+) -> list[Fault]:
     """Return the faults that --fault names, else those in drill.yaml. With only --disaster, return none."""
     names = getattr(arguments, "fault", ())
     if unknown := [each for each in names if each not in (*Fault, ALL_FAULTS)]:
@@ -17,13 +19,16 @@ def select_faults(arguments: argparse.Namespace, drill: Drill) -> list[Fault]:
         raise UsageProblem(message("--fault {name}: choose from {choices:,}", name=unknown[0], choices=choices))
     command_line_overrides_drill = names or arguments.disaster
     return select_applicable(
-        names if command_line_overrides_drill else drill.faults, has_shares=bool(drill.lab.share_paths)
+        names if command_line_overrides_drill else drill.faults,
+        has_shares=bool(drill.lab.share_paths),
+        version=drill.version,
+        managers=managers,
     )
 
 
 def require_possible_faults(arguments: argparse.Namespace, drill: LoadedDrill, managers: int) -> None:
     """Raise UsageProblem for an invalid --fault, or for a change of leader in a lab that cannot elect another."""
-    if Fault.LEADER_CHANGED in select_faults(arguments, drill.drill) and managers < MIN_MANAGERS_FOR_ELECTION:
+    if Fault.LEADER_CHANGED in select_faults(arguments, drill.drill, managers) and managers < MIN_MANAGERS_FOR_ELECTION:
         problem = message("{disaster} needs three managers or more", disaster=Fault.LEADER_CHANGED.value)
         raise UsageProblem(problem) if getattr(arguments, "fault", ()) else drill.file.error_at(("faults",), problem)
 

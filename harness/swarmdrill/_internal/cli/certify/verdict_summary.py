@@ -22,7 +22,7 @@ def summarize_certificate(
     certificate: Certificate, removed_disasters: Sequence[DisasterName], directory: Path, names: Sequence[str] = ()
 ) -> CommandResult:
     label = sentences.VERDICT_LABELS[certificate.verdict]
-    verdict = sentences.qualify_verdict(label, certificate.unproven, certificate.gaps)
+    verdict = sentences.qualify_verdict(label, certificate)
     reasons = []
     if removed_disasters:
         reasons.append(removed_disasters_message(removed_disasters))

@@ -11,6 +11,7 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import batches, command_result, engine_choice, launcher
+from swarmdrill._internal.cli.added_results import add_skipped_cases
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, prepare_stacks
 from swarmdrill._internal.cli.certify.inputs import check_inputs
 from swarmdrill._internal.cli.certify.storage_prompt import confirm_test_storage
@@ -169,6 +170,7 @@ def _rehearse(
     metadata = RunMetadata(lab_facts, command_line, seconds, engines, digests, previous_digest, observations_digest)
     report = build_outcome(results, decide(results, unknown_cause), metadata)
     page.write_report(report, settings.reports_dir, signing_key)
+    add_skipped_cases(report.missing_proof, settings)
     _print_decision(report, settings.reports_dir, deliver_names(job.private_names, arguments, settings))
     return EXIT_STATUS_BY_DECISION[report.verdict]
 

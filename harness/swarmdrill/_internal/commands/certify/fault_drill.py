@@ -29,12 +29,12 @@ from swarmdrill._internal.judge.faults.runs import (
     assess_restore,
     is_damage_unnoticed,
 )
+from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
-from swarmdrill._internal.pipeline.control.request import list_doubts
 from swarmdrill._internal.pipeline.data.databases.discovery import entries_by_name
 from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.deploy import deploy_workload
@@ -49,6 +49,7 @@ from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultRepo
 from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.faults.restores import RestoreRunner
 from swarmdrill._internal.pipeline.history import add_snapshot
+from swarmdrill._internal.pipeline.proof_rule import assess_proof
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 from swarmdrill._internal.pipeline.request.faults import includes_all
 from swarmdrill._internal.pipeline.share_checks import describe_storage
@@ -95,7 +96,8 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     skip_reason = drill.stop_reason if drill and drill.stop_reason else _NOT_REACHED
     skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested_faults]
     trials = (*recording.trials, *skipped)
-    recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=context.drill.strict)
+    is_strict = context.drill.strict and not context.drill.requires_proof
+    recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=is_strict)
     supplies = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
     assumptions = (*describe_guessed_roles(context.drill, request.stacks), *supplies, *context.traffic.assumptions)
     assumptions += tuple(describe_storage(context.declared, context.cluster))
@@ -103,7 +105,10 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
         checkpoints = [*recording.final_restore.contents.values()]
         assumptions += (*list_delays(checkpoints), *list_ignored(checkpoints))
     compared = (each for trial in trials if trial.restore for each in trial.restore.contents.values())
-    assumptions += tuple(dict.fromkeys(doubt for each in compared for doubt in list_doubts(each)))
+    final = recording.final_restore.contents.get("attempt") if recording.final_restore else None
+    missing_proof, untested = assess_proof(context.declared, [final] if final else [], compared)
+    if context.drill.data.traffic and not request.disasters:
+        assumptions += (message("assumes that the traffic works after a restore; a run without --fault tests that"),)
     judgement = judge_faults(recording)
     is_untested = _are_chosen_by_name(request.faults) and all(each.skipped for each in trials)
     if is_untested and judgement.verdict is DrillVerdict.RESTORES:
@@ -111,6 +116,8 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
         judgement = judge_faults(recording)
     if judgement.verdict is not DrillVerdict.RESTORES:
         judgement = _add_advice(judgement, recording, context, disaster.value)
+    else:
+        judgement = replace(judgement, unknown_causes=tuple(list_refusals(missing_proof)))
     _trace_results(judgement)
     report = FaultReport.from_judgement(judgement, disaster, assumptions)
     lost_machines = sorted(drill.restores.lost_machines) if drill else []
@@ -118,6 +125,8 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
         replace(report, never_ran=tuple(deployment.services_that_never_ran), lost_machines=lost_machines),
         recording.dump(),
         substitutions=context.substitutions,
+        missing_proof=missing_proof,
+        untested=untested,
     )
 
 

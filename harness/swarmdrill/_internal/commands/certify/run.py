@@ -26,6 +26,7 @@ from swarmdrill._internal.judge.database_results import (
     summarize_databases,
 )
 from swarmdrill._internal.judge.network_paths import list_working_load_balancers
+from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS, downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import (
     Cause,
@@ -61,6 +62,7 @@ from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.history import add_snapshot
 from swarmdrill._internal.pipeline.next_start import add_next_start
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
+from swarmdrill._internal.pipeline.proof_rule import assess_proof
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 from swarmdrill._internal.pipeline.request.disaster_traits import DataImpact, traits_of
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
@@ -450,9 +452,9 @@ def _build_outcome(
         require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)
     health = _read_health(context, findings, engine_activity)
     doubts = [*journal.unknown_causes, *find_unknown_causes(context, findings, measurements, health)]
-    rejected = [each.subject for each in find_unproven_data(checkpoints, strict_only=True)]
-    if context.drill.strict and rejected and derive_verdict(findings) is DrillVerdict.RESTORES:
-        doubts.append(message("Strict mode requires evidence for {names:,}", names=rejected))
+    missing_proof, untested = assess_proof(context.declared, checkpoints)
+    if derive_verdict(findings) is DrillVerdict.RESTORES:
+        doubts += list_refusals(missing_proof)
     journal.assumptions[:0] = describe_storage(context.declared, context.cluster)
     journal.assumptions += context.traffic.assumptions
     journal.assumptions = [*dict.fromkeys(journal.assumptions), *list_accepted_copies(checkpoints)]
@@ -518,4 +520,6 @@ def _build_outcome(
         step_errors=collect_step_errors(context.step_runner.runs, findings),
         substitutions=context.substitutions,
         never_ran=tuple(deployment.services_that_never_ran),
+        missing_proof=missing_proof,
+        untested=untested,
     )

@@ -35,6 +35,7 @@ from swarmdrill._internal.judge.consequences import can_lead_to
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
+from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.wording import collect_advice
 from swarmdrill._internal.lab.machines import daemon_json
@@ -125,6 +126,8 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
         else:
             failures.append(failure)
     findings = [each.finding for each in failures]
+    if not failures:
+        doubts += list_refusals(results.notes.missing_proof)
     decision = _DECISION_BY_VERDICT.get(derive_verdict(findings, doubts, failure_confirmed=True), Decision.NO_GO)
     groups = _group_by_cause(failures)
     causes = sorted({each.cause for each in failures})
@@ -229,6 +232,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         coverage=[each for each in build_coverage_table(upgrade_checkpoints) if each.kind != "image"],
         assumptions=[*notes.assumptions, *describe_image_assumptions(notes.missing_images)],
         missing_images=notes.missing_images,
+        missing_proof=notes.missing_proof,
         warnings=[*dict.fromkeys(_find_rollback_warnings(results))],
     )
 

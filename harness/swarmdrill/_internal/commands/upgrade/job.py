@@ -15,6 +15,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.members.upgrade import LEADERLESS_SECONDS
@@ -72,6 +73,7 @@ class UpgradeNotes:
     assumptions: list[Message] = field(default_factory=list)  # besides those about `missing_images`
     step_failures: dict[int, Sequence[Reason]] = field(default_factory=dict)  # the failed checks, by step number
     runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
+    missing_proof: Sequence[MissingProof] = ()
 
 
 @dataclass

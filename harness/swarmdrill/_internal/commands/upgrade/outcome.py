@@ -9,6 +9,7 @@ from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskScope
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
 
 _FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
@@ -248,6 +249,8 @@ class UpgradeOutcome:
     """The `reasons` that probably follow from the cause listed before them."""
     warnings: Sequence[Text] = Field(default_factory=list)
     """The warnings about the data that the rollbacks restored."""
+    missing_proof: Sequence[MissingProof] = Field(default_factory=list)
+    """The listed data that is not proven to be back after a rollback."""
 
     @property
     def point_of_no_return(self) -> int | None:

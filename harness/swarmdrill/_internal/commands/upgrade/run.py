@@ -29,6 +29,7 @@ from swarmdrill._internal.commands.upgrade.restored import origin
 from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.database_results import list_delays, list_ignored
+from swarmdrill._internal.judge.missing_proof import find_missing_proof_of_rollback
 from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.judge.services import SETTLE_SECONDS
 from swarmdrill._internal.judge.volatile import VERSION_SPECIFIC_FIELDS
@@ -39,12 +40,12 @@ from swarmdrill._internal.lab.workload.services import Placement
 from swarmdrill._internal.members import autolock, upgrade
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
-from swarmdrill._internal.pipeline.control.request import list_doubts
 from swarmdrill._internal.pipeline.deploy import deploy_workload
 from swarmdrill._internal.pipeline.docker_failures import find_bugs_in_logs, is_secrets_remount_race, read_engine_logs
 from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_for_leader
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.monitoring.monitor import REQUEST_TIMEOUT_SECONDS
+from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.pipeline.restore import RestorePoint
 from swarmdrill._internal.pipeline.share_checks import describe_storage
 from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
@@ -118,7 +119,8 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         context.monitor.stop()
         notes.assumptions += context.traffic.assumptions
         notes.assumptions += [*list_delays(notes.checkpoints), *list_ignored(notes.checkpoints)]
-        notes.not_covered += dict.fromkeys(doubt for each in notes.checkpoints for doubt in list_doubts(each))
+        missing = (each for one in notes.checkpoints for each in find_missing_proof_of_rollback(one))
+        notes.missing_proof = read_proof_rule(context.declared).apply(missing)
 
 
 def _create_context(

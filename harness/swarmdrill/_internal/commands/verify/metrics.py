@@ -47,6 +47,7 @@ def write_for_drill(result: DrillVerification, file: Path) -> None:
         metrics.backup_time.labels(result.backup, "").set(result.backup_written.timestamp())
     recovery_description = "Time from the first restore step until all checks passed"
     measurements = (
+        ("unproven", "Listed stores and queries that the run did not prove", len(result.missing_proof)),
         ("backup_size_bytes", "Size of the backup's files", result.backup_bytes),
         ("restored_size_bytes", "Size of the listed volumes after the restore", result.restored_bytes),
         ("restore_duration_seconds", "Time that the restore steps took", result.restore_seconds),

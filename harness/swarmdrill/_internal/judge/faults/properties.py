@@ -14,13 +14,14 @@ from swarmdrill._internal.base.messages import Message, join_messages, message, 
 from swarmdrill._internal.judge.causes import Finding, arrange_findings
 from swarmdrill._internal.judge.checks import Assessment
 from swarmdrill._internal.judge.consequences import DATA_LOSSES
-from swarmdrill._internal.judge.coverage import find_unproven_data
+from swarmdrill._internal.judge.coverage import find_unproven_data, list_unproven_stores
 from swarmdrill._internal.judge.data_model import DataBaseline
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.failing_tasks import MISSING_IMAGE_ADVICE, TASK_ADVICE, TaskState
 from swarmdrill._internal.judge.faults import runs
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 
@@ -309,9 +310,9 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     final_data = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     checkpoints = [final_data] if final_data else []
     unproven = tuple(each.subject for each in find_unproven_data(checkpoints))
-    rejected = [each.subject for each in find_unproven_data(checkpoints, strict_only=True)]
-    if rejected and recording.is_strict:
-        doubts.append(message("Strict mode requires evidence for {names:,}", names=rejected))
+    if recording.is_strict:
+        rejected = list_unproven_stores(checkpoints, strict_only=True)
+        doubts += (MissingProof(str(each.store), each.why).describe() for each in rejected)
     not_exercised = tuple(_list_unexercised_data(final_data))
     warnings = tuple(find_data_warnings(checkpoints))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven, warnings)

@@ -215,8 +215,6 @@ class DeclaredData:
     def warnings(self, *, causes_disasters: bool = True) -> Iterator[Message]:
         """Yield the reasons why the drill could pass without having restored any data."""
         disasters = [traits_of(each) for each in self.drill.drill.disaster_names if causes_disasters]
-        if self.lists_data and disasters and all(each.data is DataImpact.SPARED for each in disasters):
-            yield message("No disaster in this drill destroys a volume. Add volumes-lost or everything-lost.")
         if not self.lists_data and any(each.hits_only_data for each in disasters):
             yield message("A lost volume fails the drill only if data.volumes lists it.")
         listed_stores = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))

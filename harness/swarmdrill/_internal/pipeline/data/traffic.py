@@ -61,7 +61,6 @@ class Traffic:
         self._steps: dict[int, TrafficStep] = {}  # by position in drill.yaml
         self._tallies: dict[int, _Tally] = {}  # by the step's position; empty while no traffic runs
         self._lines_read: dict[str, int] = {}  # by machine
-        self._working: list[int] = []  # the steps that worked when the traffic last ended
 
     def start(self, declared: DeclaredData, roles: MachineRoles) -> None:
         """Start the traffic on the new deployment. Raises UsageProblem unless every step succeeds once."""
@@ -124,22 +123,20 @@ class Traffic:
             self._end_processes(roles)
             for number, tally in self._tallies.items():
                 self._report(number, tally)
-        self._working = [number for number, tally in self._tallies.items() if tally.works]
         self._tallies = {}
 
     def try_again(self, roles: MachineRoles) -> tuple[dict[str, Message], list[Message]]:
-        """Repeat the steps that worked before the disaster, until each has succeeded. Raises LabBroken.
+        """Repeat the steps until each has succeeded. Raises LabBroken.
 
         Return why the others fail, by name, and their errors, which must stay out of reports.
         """
         failures: dict[str, Message] = {}
         errors: list[Message] = []
-        if not self._working:
+        if not self._steps:
             return failures, errors
         again = Traffic()
         again._declared = self._declared
-        for number in self._working:
-            step = self._steps[number]
+        for number, step in self._steps.items():
             again._steps[number] = step.model_copy(update={"pause": min(step.pause, _RETRY_PAUSE_SECONDS)})
             again._tallies[number] = _Tally()
         with trace.phase("try the traffic again"):

@@ -23,7 +23,10 @@ def mark_trivial_queries(
     recovered = {
         key for key in trivial if only_backups_survived and not _is_trivial_query(key, None, data, unseeded_results)
     }
-    queries = {key: replace(old, trivial=key in trivial - recovered) for key, old in data.queries.items()}
+    queries = {
+        key: replace(old, trivial=key in trivial - recovered, was_hit=not matches_baseline(old, before_restore[key]))
+        for key, old in data.queries.items()
+    }
     services = sorted({queries[key].service for key in recovered})
     notes = [message("{service} recovered its data before the restore began", service=each) for each in services]
     return replace(data, queries=queries), notes

@@ -11,6 +11,7 @@ from swarmdrill._internal.base.serialization import RedactedText
 from swarmdrill._internal.judge.causes import Finding, arrange_findings
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.properties import FaultJudgement, JudgedTrial
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import DrillVerdict, Reason
 from swarmdrill._internal.pipeline.outcome import StoredDisaster
 
@@ -143,3 +144,9 @@ class FaultOutcome:
     recording: str = ""
     bad_request: RedactedText = ""
     substitutions: Sequence[RedactedText] = ()  # those that only the running lab showed to be necessary
+    missing_proof: Sequence[MissingProof] = ()
+    untested: Sequence[MissingProof] | None = None  # the listed data that the disaster spared; None without a restore
+
+    @property
+    def disaster(self) -> StoredDisaster:
+        return self.report.disaster

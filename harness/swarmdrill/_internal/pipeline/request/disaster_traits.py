@@ -66,6 +66,11 @@ class DisasterTraits:
         return self.loss is Loss.DATA and self.state is StateImpact.UNTOUCHED and self.machines is LostMachines.NONE
 
     @property
+    def may_destroy_stores(self) -> bool:
+        """Whether it can destroy a whole volume or bind mount, so that only a complete backup brings that back."""
+        return self.data in (DataImpact.PARTLY_LOST, DataImpact.ALL_LOST)
+
+    @property
     def may_lose_local_backups(self) -> bool:
         return self.machines in (LostMachines.ONE_WORKER, LostMachines.ALL_MANAGERS)
 

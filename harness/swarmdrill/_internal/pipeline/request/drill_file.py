@@ -65,6 +65,7 @@ _KeptPath = Annotated[
     Field(pattern="^(/.*[^/.]|[A-Za-z0-9$][A-Za-z0-9_.${}-]*$)"),
     with_pattern_description("an absolute path below /, such as /srv/backup, or the name of a volume"),
 ]
+_Name = Annotated[str, Field(min_length=1), AfterValidator(fields.to_one_line)]
 _User = Annotated[fields.Text, AfterValidator(fields.validate_user)]
 _IMAGE_NAME = re.compile(r"[a-z0-9][a-z0-9._:/-]*(:\w[\w.-]*)?(@sha256:[0-9a-f]{64})?")
 _ARCHIVE_SUFFIXES = (".tar", ".tgz", ".gz", ".bz2", ".xz", ".zst")
@@ -276,7 +277,7 @@ class Step(_Section):
     timeout: fields.Seconds = 300.0
     stdin: fields.Text = ""
     allow_failure: bool = False
-    name: str | None = Field(default=None, min_length=1)
+    name: _Name | None = None
     """Shown in progress and reports instead of the command."""
     service: str | None = None
     """Run a backup or restore step in this service. Without `run`, start the service and wait for its exit status."""
@@ -415,7 +416,7 @@ class Query(_Section):
     """The least number that it may print for a real backup. `certify` ignores this."""
     max_age: fields.Duration | None = None
     """The greatest age of the time that it prints for a real backup. `certify` ignores this."""
-    name: str | None = Field(default=None, min_length=1)
+    name: _Name | None = None
     """Shown in reports instead of its position."""
     shell: bool = True
     """Set it to false if the service's image has no `sh`. The command is then split at its spaces."""
@@ -519,6 +520,12 @@ class Data(_Section):
     """Patterns of files that are not compared."""
     traffic: list[TrafficStep] = []
     """Steps that repeat from the seed until the disaster, as users would. They are tried again after the restore."""
+    accept_unproven: list[Annotated[fields.Text, AfterValidator(fields.to_one_line)]] = []
+    """The stores, databases, queries and traffic steps that may pass without proof. Lost data still fails."""
+
+    @property
+    def traffic_names(self) -> list[str]:
+        return [each.name or f"data.traffic.{number}" for number, each in enumerate(self.traffic)]
 
     @property
     def query_names(self) -> list[str]:
@@ -562,8 +569,9 @@ class Drill(_Section):
         }
     )
 
-    version: Literal[1]
-    name: str = Field("a procedure", min_length=1)
+    version: Literal[1, 2]
+    """Version 2 passes only if all listed data is proven to be back. Version 1 only warns of missing proof."""
+    name: _Name = "a procedure"
     stack: str | None = None
     stacks: list[StackFile] = []
     lab: LabSection = LabSection()
@@ -590,7 +598,7 @@ class Drill(_Section):
         [Disaster.STACK_REMOVED], min_length=1
     )
     strict: bool = False
-    """Return nothing from a lost disk, and require evidence for all listed data, as `certify --strict` does."""
+    """Return nothing from a lost disk, as `certify --strict` does."""
     probes: list[Probe] = []
     judge: JudgeSection = JudgeSection()
     targets: Targets = Targets()
@@ -652,14 +660,30 @@ class Drill(_Section):
             raise ValueError("new-machines cannot be repeated; use all-managers-lost, or remove rounds")
         return self
 
+    @model_validator(mode="after")
+    def _accepts_only_if_proof_is_required(self) -> "Drill":
+        if self.data.accept_unproven and not self.requires_proof:
+            raise ValueError("data.accept_unproven needs version: 2")
+        return self
+
+    @property
+    def requires_proof(self) -> bool:
+        return self.version > 1
+
     @property
     def disaster_names(self) -> list[DisasterName]:
         return [_name_of(each) for each in self.disasters]
 
     @property
     def victims(self) -> dict[DisasterName, str]:
-        """The machine to destroy, for each disaster that names one."""
-        return {Disaster(each.name): each.on for each in self.disasters if isinstance(each, TargetedDisaster)}
+        """The machine to destroy, for each disaster that has a fixed one."""
+        victims: dict[DisasterName, str] = {}
+        for each in self.disasters:
+            if isinstance(each, TargetedDisaster):
+                victims[Disaster(each.name)] = each.on
+            elif each is Disaster.ONE_MANAGER_LOST and self.version > 1:
+                victims[each] = "manager1"  # scripts often rely on it
+        return victims
 
     @property
     def custom_disasters(self) -> dict[str, list[DataStep]]:
@@ -740,7 +764,7 @@ def read_drill(path: Path, *, check_files: bool = True) -> LoadedDrill:
     """Read a drill and check that the files it references exist. Raises UsageProblem with the file, line and column."""
     file = read_yaml(path)
     if not isinstance(file.data, dict):
-        raise file.error_at((), message("not a drill file: expected YAML keys, starting with `version: 1`"))
+        raise file.error_at((), message("not a drill file: expected YAML keys, starting with `version: 2`"))
     models = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server, Redirect)
     drill = LoadedDrill(file, validate_yaml(file, Drill, models, _is_text_field, empty_fields=_find_empty_values(file)))
     if check_files:
@@ -753,7 +777,7 @@ _SETUP_MODELS = (LabSection, NodeSection, External, ClientSection, StackFile, Lo
 _PROCEDURE_MODELS = (Step, Probe, Data, Query, JudgeSection, Targets)
 # The keys whose values keep their spelling: 2024.10 and 007 are numbers to YAML.
 _TEXT_KEYS = {"stdin", "contains", "equals", "engine", "daemon_json", "volume", "user", "stdin_file"}
-_TEXT_LISTS = {"volumes", "binds", "exclude", "ignore"}
+_TEXT_LISTS = {"volumes", "binds", "exclude", "ignore", "accept_unproven"}
 # An empty value at or below these keys drops no check, so it counts as omitted and only gets a warning.
 _SETUP_KEYS = {"lab", "stack", "procedure"}
 

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 import pydantic
 
 from swarmdrill._internal.base.durations import parse_seconds
+from swarmdrill._internal.base.text import strip_terminal_codes
 
 MACHINE_NAME = re.compile(r"(?:manager|worker)[1-9]")
 
@@ -121,3 +122,9 @@ VariableName = Annotated[
     pydantic.Field(pattern=r"^[A-Za-z_]\w*$"),
     with_pattern_description("a variable name of letters, digits and _, without $"),
 ]
+
+
+def to_one_line(name: str) -> str:
+    """Return a name without line breaks and control characters, such as the newline that ends a folded YAML value."""
+    line = re.sub(r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]+", " ", strip_terminal_codes(name))
+    return name if line == name else line.strip() or "?"

@@ -18,6 +18,7 @@ from swarmdrill._internal.commands.certify.certificate.summary import answer_att
 from swarmdrill._internal.commands.certify.certificate.timeline import render_timeline
 from swarmdrill._internal.commands.certify.retry.attempts import Attempts
 from swarmdrill._internal.commands.certify.run import run_drill
+from swarmdrill._internal.judge.proof import error_for
 from swarmdrill._internal.judge.reasons import DrillVerdict, Severity, causal_rank
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import DrillRequest
@@ -147,7 +148,8 @@ def _raise_unless_restored(outcome: DrillOutcome, answer: Answer) -> None:
     transcript = message("every command and its output: {files:,}", files=[outcome.transcript])
     details = "\n".join([*answer.format(language="en"), transcript])
     if outcome.verdict is DrillVerdict.UNKNOWN:
-        raise LabBroken(message("{remarks:;}", remarks=outcome.unknown_causes), details)
+        error = error_for(outcome.unknown_causes, outcome.missing_proof)
+        raise error(message("{remarks:;}", remarks=outcome.unknown_causes), details)
     if outcome.verdict is not DrillVerdict.RESTORES:
         failures = [each for each in outcome.reasons if each.severity is not Severity.WARNING]
         failures.sort(key=lambda each: causal_rank(each.id))  # causes before their consequences

@@ -4,11 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from swarmdrill._internal.base.errors import ClaimRefuted, LabBroken, UsageProblem
+from swarmdrill._internal.base.errors import ClaimRefuted, UsageProblem
 from swarmdrill._internal.base.messages import message, quoted
 from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.commands.certify.certificate.faults import list_answers
 from swarmdrill._internal.commands.certify.fault_drill import run_fault_drill
+from swarmdrill._internal.judge.proof import error_for
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultReport, TrialResult
@@ -42,7 +43,8 @@ def test_faults(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     parts: list[FaultReport | TrialResult] = [outcome.report, *outcome.report.trials]
     if outcome.report.verdict is DrillVerdict.UNKNOWN:
         causes = [quoted(cause) for part in parts for cause in part.unknown_causes]
-        raise LabBroken(message("{remarks:;}", remarks=causes))
+        error = error_for(causes, outcome.missing_proof)
+        raise error(message("{remarks:;}", remarks=causes))
     findings = [finding for part in parts for finding in part.findings]
     if findings:
         reasons = [message("{id}: {text}", id=finding.id, text=finding.text) for finding in findings]

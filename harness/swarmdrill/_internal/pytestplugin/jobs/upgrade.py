@@ -5,13 +5,14 @@ from dataclasses import replace
 import pytest
 
 from swarmdrill._internal.base import locations
-from swarmdrill._internal.base.errors import ClaimRefuted, LabBroken
+from swarmdrill._internal.base.errors import ClaimRefuted
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.commands.upgrade.decision import ADVICE_BY_CAUSE, decide
 from swarmdrill._internal.commands.upgrade.job import PLUGIN_NAME, UpgradeJob
 from swarmdrill._internal.commands.upgrade.outcome import Decision
 from swarmdrill._internal.commands.upgrade.run import rehearse_upgrade
+from swarmdrill._internal.judge.proof import error_for
 from swarmdrill._internal.judge.wording import advice_lines
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import DrillRequest
@@ -64,4 +65,5 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     if decision.verdict is not Decision.GO:
         text = message("{verdict}: {reasons:;}", verdict=decision.verdict.value, reasons=decision.reasons)
         advice = "\n".join(advice_lines({cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes}))
-        raise ClaimRefuted(text, advice) if decision.verdict is Decision.NO_GO else LabBroken(text)
+        error = error_for(decision.reasons, results.notes.missing_proof)
+        raise ClaimRefuted(text, advice) if decision.verdict is Decision.NO_GO else error(text)

@@ -2,10 +2,11 @@
 
 import pytest
 
-from swarmdrill._internal.base.errors import ClaimRefuted, LabBroken, UsageProblem
+from swarmdrill._internal.base.errors import ClaimRefuted, UsageProblem
 from swarmdrill._internal.base.messages import join_messages, message
 from swarmdrill._internal.commands.verify.drill.run import restore_real_backup
 from swarmdrill._internal.commands.verify.report import BackupVerdict
+from swarmdrill._internal.judge.proof import error_for
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 from swarmdrill._internal.pytestplugin.markers import scenario
@@ -23,6 +24,7 @@ def test_real_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     if outcome.bad_request:
         raise UsageProblem(outcome.bad_request)
     if outcome.judgement.verdict is BackupVerdict.UNKNOWN:
-        raise LabBroken(join_messages(outcome.judgement.unknown_causes))
+        error = error_for(outcome.judgement.unknown_causes, outcome.judgement.missing_proof)
+        raise error(join_messages(outcome.judgement.unknown_causes))
     if outcome.judgement.verdict is BackupVerdict.FAILED:
         raise ClaimRefuted(join_messages(each.text for each in outcome.judgement.findings))

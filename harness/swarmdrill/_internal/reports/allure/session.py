@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from swarmdrill._internal.base.errors import ClaimRefuted, ClaimUnexpectedlyHeld, ConditionNotMet, LabBroken
+from swarmdrill._internal.base.errors import ClaimRefuted, ClaimUnexpectedlyHeld, ConditionNotMet, LabBroken, NotProven
 from swarmdrill._internal.base.settings import Settings, process_environment
 
 _ANY_TEXT = r"[\s\S]*"  # unlike `.*`, it matches newlines too
@@ -31,6 +31,7 @@ CATEGORIES = (
     Category("Claim refuted", "failed", (ClaimRefuted, AssertionError)),
     Category("Claim held unexpectedly", "failed", (ClaimUnexpectedlyHeld,)),
     Category("Outcome unknown", "failed", (ConditionNotMet,)),
+    Category("Not proven", "broken", (NotProven,)),
     Category("Lab broken", "broken", (LabBroken,)),  # includes its subclasses, such as MachineErrors
     # pytest.fail, a time-out, an expected failure that passed: without this, Allure says "Product errors".
     Category("Other failure", "failed"),
@@ -68,7 +69,8 @@ def _qualified_names(error: type[BaseException]) -> Iterator[str]:
     yield error.__qualname__ if error.__module__ == "builtins" else f"{error.__module__}.{error.__qualname__}"
     if error is not AssertionError:  # only the project's own errors are expanded to their subclasses
         for derived in error.__subclasses__():
-            yield from _qualified_names(derived)
+            if derived is not NotProven:  # it has its own category
+                yield from _qualified_names(derived)
 
 
 def detect_executor(environ: Mapping[str, str]) -> dict[str, Any]:

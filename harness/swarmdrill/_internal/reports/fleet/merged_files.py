@@ -5,10 +5,13 @@ import shutil
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Literal
 from xml.etree import ElementTree
 
-from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.errors import NotProven, UsageProblem
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.redaction import redact
+from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.reports import owned_files
 from swarmdrill._internal.reports.allure import session
 from swarmdrill._internal.reports.allure.interrupted import write_placeholder_result
@@ -116,18 +119,27 @@ def _write_missing_verdicts(problems: Sequence[Message], reports: Path) -> None:
     ElementTree.ElementTree(suite).write(reports / "junit" / "no-verdict.xml", encoding="utf-8", xml_declaration=True)
 
 
-def add_failure(problem: Message, reports: Path) -> None:
-    """Add a failure that belongs to no scenario to the JUnit file and the Allure results."""
+def add_failure(problem: Message, reports: Path, *, is_unknown: bool = False) -> None:
+    """Add a failure, or a missing proof, that belongs to no scenario to the JUnit file and the Allure results."""
+    add_junit_case(reports, problem, "error" if is_unknown else "failure", problem)
+    session.mark_results_dir(reports / ALLURE_RESULTS_DIR)
+    status, reason = "failed", str(problem)
+    if is_unknown:  # the error's name selects Allure's category
+        status, reason = "broken", f"{NotProven.__module__}.{NotProven.__qualname__}: {problem}"
+    write_placeholder_result(reports / ALLURE_RESULTS_DIR, problem, title=problem, status=status, reason=reason)
+
+
+def add_junit_case(reports: Path, name: str, result: Literal["failure", "error", "skipped"], text: str) -> None:
     path = owned_files.junit_file_path(reports)
     suites = ElementTree.Element("testsuites")
     suites.extend(read_junit_suites(path))
-    suite = ElementTree.SubElement(suites, "testsuite", name=_PROBLEMS_SUITE, tests="1", errors="0", failures="1")
-    case = ElementTree.SubElement(suite, "testcase", classname="verdict", name=problem)
-    ElementTree.SubElement(case, "failure", message=problem)
-    path.parent.mkdir(exist_ok=True)
+    counters = {"errors": "error", "failures": "failure", "skipped": "skipped"}
+    counts = {counter: str(int(each == result)) for counter, each in counters.items()}
+    suite = ElementTree.SubElement(suites, "testsuite", {"name": _PROBLEMS_SUITE, "tests": "1", **counts})
+    case = ElementTree.SubElement(suite, "testcase", classname="verdict", name=redact(strip_control_characters(name)))
+    ElementTree.SubElement(case, result, message=redact(strip_control_characters(text)))
+    path.parent.mkdir(parents=True, exist_ok=True)
     ElementTree.ElementTree(suites).write(path, encoding="utf-8", xml_declaration=True)
-    session.mark_results_dir(reports / ALLURE_RESULTS_DIR)
-    write_placeholder_result(reports / ALLURE_RESULTS_DIR, problem, title=problem, status="failed", reason=problem)
 
 
 def has_failure(reports: Path) -> bool:

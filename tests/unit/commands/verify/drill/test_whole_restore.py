@@ -326,6 +326,22 @@ def test_query_with_a_minimum_is_suggested_only_if_there_is_none(verify, expecta
     assert ("Only a query with min" in report) is (not expectation)
 
 
+@pytest.mark.parametrize(
+    ("data", "status", "rulings"),
+    [
+        ({}, 3, ["refused"]),
+        ({"accept_unproven": ["db"]}, 0, ["accepted"]),
+        ({"queries": [USERS_QUERY | {"min": 100}]}, 0, []),
+    ],
+)
+def test_version_2_needs_more_than_some_rows(verify, data, status, rulings):
+    FakeDatabase(verify.project)
+    data = FILES_ONLY | {"databases": ["db"]} | data
+    assert verify.run(version=2, data=data, restore=[*RESTORE, {"run": "add-order"}]) == [status]
+    missing = [(each["name"], each["accept_as"], each["ruling"]) for each in verify.report["missing_proof"]]
+    assert missing == [("database app_db", ["app_db"], each) for each in rulings]
+
+
 def test_backup_that_is_deleted_during_the_copy_gives_no_verdict(verify):
     verify.project.provider.host.docker = lambda *_, **__: ""
     verify.project.when("copy the backup", partial(BACKUP.rename, "elsewhere"))

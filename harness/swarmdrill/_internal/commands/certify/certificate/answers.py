@@ -12,6 +12,7 @@ from swarmdrill._internal.judge.consequences import DATA_LOSSES
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.database_results import DatabaseResult
+from swarmdrill._internal.judge.proof import without_refusals
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import describe_consequence
@@ -53,10 +54,10 @@ def _is_no_data_back(result: DisasterResult, failures: Sequence[StoredReason]) -
 def disaster_rows(certificate: Certificate, result: DisasterResult, names: Sequence[str] = ()) -> Iterator[Row]:
     """Yield the rows of a disaster that did not pass. `names` are private lines that say where the data was lost."""
     failures = [each for each in sentences.findings_of(certificate, result) if not each.is_warning]
-    yield from Label.WHY.rows(result.unknown_causes)
+    yield from Label.WHY.rows(without_refusals(result.unknown_causes, certificate.missing_proof))
     yield from failure_rows(failures)
     yield from Label.WHERE.rows(names)
-    yield from Label.BACK.rows(describe_restored_data([result], certificate.reasons))
+    yield from Label.BACK.rows(describe_restored_data([result], certificate.reasons, certificate.unproven))
     yield from Label.WHY.rows(
         list_crashes(reason for each in failures for reason in (*each.reasons, *each.consequences))
     )
@@ -88,14 +89,19 @@ def _is_only_about_test_writes(failure: Finding[StoredReason]) -> bool:
     return all(each.id in _TEST_WRITE_LOSSES for each in (*failure.reasons, *failure.consequences))
 
 
-def describe_restored_data(results: Sequence[DisasterResult], reasons: Iterable[StoredReason]) -> Iterator[Message]:
+def describe_restored_data(
+    results: Sequence[DisasterResult], reasons: Iterable[StoredReason], unproven: Sequence[str] = ()
+) -> Iterator[Message]:
     """Yield what is proven to be back: each database at its oldest recovery point, the stores and load balancers."""
     disasters = {each.disaster for each in results}
     rows = worst_rows(row for result in results for row in result.coverage if row.kind != "image")
     damaged = {each.subject for each in reasons if each.disaster in disasters and each.id in DATA_CAUSES}
+    damaged.update(unproven)
     unchecked = {each.what for result in results for each in result.not_checked}
-    doubtful_stores = {row.name for row in rows if row.status in (Coverage.LOST, Coverage.NOT_CHECKED)}
-    databases = [each for result in results for each in result.databases]
+    doubtful_stores = {
+        row.name for row in rows if row.status is not Coverage.RESTORED or f"{row.kind} {row.name}" in unproven
+    }
+    databases = [each for result in results for each in result.databases if not each.was_spared]
     not_back = {
         each.name
         for each in databases

@@ -16,6 +16,7 @@ from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import LOAD_BALANCING, Coverage, CoverageRow, NotChecked
 from swarmdrill._internal.judge.wording import not_checked_lines, select_relevant
 from swarmdrill._internal.pipeline.outcome import StepErrors
+from swarmdrill._internal.pipeline.request.drill_file import CustomName
 from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
 from swarmdrill._internal.reports.answer import Label, Row, fix_rows, with_id
 
@@ -28,7 +29,9 @@ def caveat_rows(certificate: Certificate) -> Iterator[Row]:
     """Yield the warnings, assumptions and notable substitutions, and the names of what was not tested."""
     results = certificate.disasters
     findings = (each for result in results for each in sentences.findings_of(certificate, result))
-    for group in sentences.group_reasons(reason for each in findings if each.is_warning for reason in each.reasons):
+    explained = {(each.cause.value, each.name) for each in certificate.missing_proof}
+    warnings = (reason for each in findings if each.is_warning for reason in each.reasons)
+    for group in sentences.group_reasons(each for each in warnings if (each.id, each.subject) not in explained):
         yield from Label.WARNING.rows(with_id(sentences.prefix_with_machine(each), each.id) for each in group)
         # Unproven data without advice of its own has the next step in its text.
         yield from fix_rows(each.advice for each in group if each.advice != Cause.DATA_NOT_PROVEN.advice)
@@ -66,23 +69,32 @@ def _describe_lost_quorum(certificate: Certificate) -> Iterator[str]:
 
 
 def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
-    """Yield a line each for what was skipped, has an unknown result, or was not exercised (no restore proved it)."""
+    """Yield a line each for what was skipped, has an unknown result, or was not tested (the disasters spared it)."""
     # A coverage row says how well one item, such as a volume, was tested. Keep each item's worst row of all disasters.
     rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
     items = dict.fromkeys(_list_unchecked(certificate, rows))
     yield from not_checked_lines(each for each in items if isinstance(each, NotChecked))
     unchecked = [each for each in items if isinstance(each, Message)]
     non_image_rows = [row for row in rows if row.kind != "image"]  # the assumptions already name the supplied images
-    not_exercised = [f"{row.kind} {row.name}" for row in non_image_rows if row.status is Coverage.NOT_EXERCISED]
+    untested = _name_rows(non_image_rows, Coverage.NOT_EXERCISED)
     if certificate.faults:
-        not_exercised += certificate.faults.not_exercised
+        untested += certificate.faults.not_exercised
     left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
     if left_out:
         yield message("not tested in this run: {names}", names=_abbreviate(left_out))
     if unchecked:
         yield message("not checked: {names}", names=_abbreviate(unchecked))
-    if not_exercised:
-        yield message("not exercised: {names}", names=_abbreviate(not_exercised))
+    if names := [each for each in _name_rows(rows, Coverage.NOT_CHECKED) if each not in certificate.unproven]:
+        yield message("not proven: {name}", name=_abbreviate(names))
+    if names := [each for each in untested if each not in certificate.unproven]:
+        yield message("not tested: {names}", names=_abbreviate(names))
+    tested_by = [each.disaster for each in certificate.disasters if _name_rows(each.coverage, Coverage.RESTORED)]
+    if tested_by and all(isinstance(each, CustomName) for each in tested_by):
+        yield message("Your own disasters test only the data that they destroy. volumes-lost tests all of it.")
+
+
+def _name_rows(rows: Iterable[CoverageRow], status: Coverage) -> list[str]:
+    return [f"{row.kind} {row.name}" for row in rows if row.status is status]
 
 
 def _list_unchecked(certificate: Certificate, rows: Sequence[CoverageRow]) -> Iterator[Message | NotChecked]:
@@ -98,10 +110,6 @@ def _list_unchecked(certificate: Certificate, rows: Sequence[CoverageRow]) -> It
                 yield LOAD_BALANCING
             else:
                 yield NotChecked(_shorten_lists(from_stored_text(item.what)), item.why)
-    for row in rows:
-        has_warning = f"{row.kind} {row.name}" in certificate.unproven
-        if row.status is Coverage.NOT_CHECKED and not has_warning:
-            yield message("{kind} {name}", kind=row.kind, name=row.name)
 
 
 def _select_unchecked(certificate: Certificate, result: DisasterResult) -> Sequence[NotChecked]:

@@ -18,6 +18,7 @@ from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STAT
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.faults.names import Fault
+from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, worst_verdict
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
 from swarmdrill._internal.pipeline import outcome
@@ -145,8 +146,9 @@ class Certificate:
         repeat: the command that repeats the run.
         left_out: the disasters of the drill that were not drilled this time.
         substitutions: how the stacks in the lab differed from their files.
-        assumptions, unproven: the same fields of all disasters, combined.
-        strict: whether the lab returned nothing from a lost disk, and required evidence for all listed data.
+        assumptions: those of all disasters.
+        unproven: the listed data that any disaster left not proven, or that none tested.
+        strict: whether the lab returned nothing from a lost disk.
         observations: the SHA-256 of this run's observations.json.
     """
 
@@ -173,6 +175,8 @@ class Certificate:
     """The result of testing the faults; null if none was tested."""
     faults_left_out: Sequence[Fault] = ()
     """The faults of the drill that were not tested this time."""
+    missing_proof: Sequence[MissingProof] = ()
+    """Each listed store and traffic step that is not proven. One that is refused makes a pass unknown."""
 
     @property
     def can_change_leader(self) -> bool:
@@ -252,7 +256,11 @@ def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport
     """Return the certificate with the result of the faults injected into backups, or a note that none was."""
     tested = report.table() if report else {}  # keyed by fault
     has_shares = bool(drill.drill.lab.share_paths)
-    untested = [each for each in select_applicable(drill.drill.faults, has_shares=has_shares) if each not in tested]
+    managers = int(certificate.lab.get("managers", 0))
+    listed = select_applicable(
+        drill.drill.faults, has_shares=has_shares, version=drill.drill.version, managers=managers
+    )
+    untested = [each for each in listed if each not in tested]
     certificate = replace(certificate, faults_left_out=untested)
     if report is None:
         return replace(certificate, does_not_prove=(*certificate.does_not_prove, NO_FAULTS_CAVEAT))

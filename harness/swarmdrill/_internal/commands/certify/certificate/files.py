@@ -4,6 +4,7 @@ import hashlib
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from swarmdrill._internal.judge import recording
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
+from swarmdrill._internal.pipeline.request.fields import to_one_line
 from swarmdrill._internal.reports import owned_files
 
 CERTIFICATE_FILE = "certificate.json"
@@ -85,7 +87,7 @@ def read_certificate_history(
         json_digest = hashlib.sha256(json_file.read_bytes()).hexdigest() if json_file.exists() else None
         try:
             statement = signature.verify_envelope(path.read_bytes(), key)
-            certificates.append(CERTIFICATE_ADAPTER.validate_python(statement.certificate))
+            certificates.append(_with_current_name(CERTIFICATE_ADAPTER.validate_python(statement.certificate)))
         except signature.SignedWithOtherKey as error:
             other_key_notes.append(message("{file}: {why}", file=path, why=summarize_error(error)))
             stored_digests.add(json_digest or "")  # unverified, but a later certificate may refer to it
@@ -104,6 +106,11 @@ def read_certificate_history(
     # Sort by the signed time, not by name: a file can be renamed.
     certificates.sort(key=lambda each: each.issued)
     return certificates, [*problems, *find_chain_gaps(certificates, stored_digests)], other_key_notes
+
+
+def _with_current_name(certificate: Certificate) -> Certificate:
+    """Earlier versions kept the line breaks in a drill's name, which identifies the drill in the history."""
+    return replace(certificate, name=to_one_line(certificate.name))
 
 
 def find_chain_gaps(certificates: Sequence[Certificate], digests: Collection[str]) -> Iterator[Message]:
@@ -161,7 +168,7 @@ def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
     paths = [path for each in directories for path in _history_files(each)]
     for path in sorted(paths, key=lambda path: path.name, reverse=True):  # a name starts with the time of issue
         with suppress(ValidationError):  # skip invalid files
-            yield CERTIFICATE_ADAPTER.validate_json(path.read_bytes())
+            yield _with_current_name(CERTIFICATE_ADAPTER.validate_json(path.read_bytes()))
 
 
 def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:

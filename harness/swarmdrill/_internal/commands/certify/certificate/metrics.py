@@ -33,11 +33,13 @@ def write(
     disaster_verdict = gauge(
         "disaster_verdict", "1 for the last verdict of each disaster, 0 for the others", "disaster", "verdict"
     )
+    unproven = gauge("unproven", "Listed stores and traffic steps that the last drill did not prove")
     rto = gauge("rto_seconds", "Time from the first restore step until users were served", "disaster")
     rpo = gauge("rpo_seconds", "Age of the last restored change to the swarm state", "disaster")
     Gauge(f"{_PREFIX}_problems", "Certificates that were changed or are missing", registry=registry).set(problem_count)
     for each in certificates:
         last_run.labels(each.name).set(each.issued.timestamp())
+        unproven.labels(each.name).set(len(each.missing_proof or each.unproven))
         for possible in DrillVerdict:
             verdict.labels(each.name, possible.value).set(each.verdict is possible)
     for name, newest in last_passes.items():

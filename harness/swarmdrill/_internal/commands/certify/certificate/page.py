@@ -1,6 +1,7 @@
 """Render a certificate (a drill's signed result) as a printable HTML page without scripts, and as a README badge."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 
 from swarmdrill._internal.base.events import Span, Timed
@@ -18,6 +19,7 @@ from swarmdrill._internal.pipeline import measurements
 from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.pipeline.request.disaster_traits import StateImpact, traits_of
 from swarmdrill._internal.reports import templates, timing_chart
+from swarmdrill._internal.reports.answer import Answer
 from swarmdrill._internal.reports.timeline import lanes
 from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
 
@@ -53,7 +55,7 @@ def render(certificate: Certificate, language: str = "en", *, has_report: bool =
         notable=without_harmless_errors,
         is_state_at_stake=_is_state_at_stake,
         heading=_heading(certificate),
-        answers=summary.below_verdict(summary.list_answers(certificate)),
+        answers=_answers_below_headline(certificate),
         introduce_errors=sentences.step_errors_heading,
         quorum_notes=partial(_quorum_notes, certificate),
         cells=_measurement_cells,
@@ -66,6 +68,7 @@ def render(certificate: Certificate, language: str = "en", *, has_report: bool =
     )
 
 
+_UNPROVEN_COLOUR = "#0969da"
 _COLOURS = {
     DrillVerdict.RESTORES: "#1a7f37",
     DrillVerdict.WITH_LOSSES: "#9a6700",
@@ -82,7 +85,9 @@ def render_badge(certificate: Certificate) -> str:
     caveats += " (data not proven)" if certificate.unproven else ""
     caveats += " (partly checked)" if certificate.gaps else ""
     text = f"{certificate.verdict.value}{caveats}, {certificate.issued:%Y-%m-%d}"
-    return template.render(label="swarm restore", text=text, colour=_COLOURS[certificate.verdict])
+    lacks_proof = certificate.verdict is DrillVerdict.RESTORES and (certificate.unproven or certificate.missing_proof)
+    colour = _UNPROVEN_COLOUR if lacks_proof else _COLOURS[certificate.verdict]
+    return template.render(label="swarm restore", text=text, colour=colour)
 
 
 def _headline(certificate: Certificate) -> str:
@@ -90,6 +95,12 @@ def _headline(certificate: Certificate) -> str:
     deciding = (each for each in certificate.disasters if each.verdict is certificate.verdict)
     outcomes = {_label_outcome(certificate, each) for each in deciding}
     return outcomes.pop() if len(outcomes) == 1 else sentences.VERDICT_LABELS[certificate.verdict]
+
+
+def _answers_below_headline(certificate: Certificate) -> list[Answer]:
+    """Return the summary without its own verdict. A single failure keeps only a link that says where it occurred."""
+    *blocks, last = summary.list_answers(certificate)
+    return [*blocks, last if last.section == "faults" else replace(last, headline=last.section)]
 
 
 def _label_outcome(certificate: Certificate, result: DisasterResult) -> str:

@@ -10,6 +10,7 @@ from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, DrillVerdict, Se
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.pipeline.measurements import Measurement, longest_outage, median_and_range, rpo, rto
 from swarmdrill._internal.pipeline.outcome import Outage, StepErrors, StoredReason
+from swarmdrill._internal.reports.proof import qualify_headline
 
 VERDICT_LABELS = {
     DrillVerdict.RESTORES: message("✓ restores"),
@@ -21,11 +22,9 @@ _NOTABLE_STEP_SECONDS = 2
 _NOTABLE_DELAY_SECONDS = 5  # Docker's default restart delay; an unprobed task is often that much later
 
 
-def qualify_verdict(verdict: str, unproven: Sequence[str], gaps: Sequence[Message] = ()) -> str:
-    """Return a verdict's text, followed by any data whose restore was not proven, and by the certificate's `gaps`."""
-    if unproven:
-        gaps = [message("data not proven: {names:,}", names=unproven), *gaps]
-    return message("{verdict} ({gaps:;})", verdict=verdict, gaps=gaps) if gaps else verdict
+def qualify_verdict(verdict: str, certificate: Certificate) -> str:
+    """Return a verdict's text, followed by whatever is not proven, and by the certificate's `gaps`."""
+    return qualify_headline(verdict, certificate.missing_proof, certificate.gaps, certificate.unproven)
 
 
 def trial_summary(result: DisasterResult) -> Iterator[Message]:

@@ -12,13 +12,16 @@ from swarmdrill._internal.commands.certify.certificate.document import (
     DisasterResult,
     build_certificate,
 )
+from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
 from swarmdrill._internal.judge.faults.names import Fault
+from swarmdrill._internal.judge.proof import lacks_only_proof, without_refusals
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline.faults.outcome import FaultReport
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, LoadedDrill
 from swarmdrill._internal.pipeline.request.faults import includes_all
 from swarmdrill._internal.reports.answer import Answer, Label, Row
+from swarmdrill._internal.reports.proof import proof_rows
 
 _ONE_MANAGER, _FIRST_MANAGER = Disaster.ONE_MANAGER_LOST, "manager1"
 _MARKS = {
@@ -34,22 +37,35 @@ def list_answers(certificate: Certificate, names: Sequence[str] = ()) -> list[An
 
     `names` are private lines about the lost files and keys, which no report may hold.
     """
-    failed = [each for each in certificate.disasters if each.verdict is not DrillVerdict.RESTORES]
-    fault_answers = [*faults.list_answers(certificate.faults, certificate.name)] if certificate.faults else []
+    failed = [each for each in certificate.disasters if _has_own_answer(certificate, each)]
+    fault_answers = []
+    if report := certificate.faults:
+        report = replace(report, unknown_causes=without_refusals(report.unknown_causes, certificate.missing_proof))
+        fault_answers = [*faults.list_answers(report, certificate.name)]
     is_one_disaster = len(failed) == 1 and not fault_answers
     blocks = [_answer_disaster(certificate, each, names if is_one_disaster else ()) for each in failed]
     blocks += (replace(each, section="faults") for each in fault_answers)
     last = blocks.pop() if len(blocks) == 1 else Answer(_overall_headline(certificate))
+    has_passed = certificate.verdict is DrillVerdict.RESTORES
+    has_failed = not has_passed and certificate.verdict is not DrillVerdict.UNKNOWN
     rows = [
         *last.rows,
+        *proof_rows(certificate.missing_proof, has_passed=has_passed, has_failed=has_failed),
         *_passed_rows(certificate),
         *caveat_rows(certificate),
         *Label.WHERE.rows(() if is_one_disaster else names),
     ]
-    if certificate.verdict is DrillVerdict.RESTORES:
+    if has_passed:
         rows += Label.NEXT.rows([*_suggest_other_managers(certificate), _suggest_next_test(certificate)])
-    headline = sentences.qualify_verdict(last.headline, certificate.unproven, certificate.gaps)
+    headline = sentences.qualify_verdict(last.headline, certificate)
     return [*blocks, Answer(headline, rows, last.section)]
+
+
+def _has_own_answer(certificate: Certificate, result: DisasterResult) -> bool:
+    """Missing proof is explained once for all disasters."""
+    if result.verdict is DrillVerdict.UNKNOWN:
+        return not lacks_only_proof(result.unknown_causes, certificate.missing_proof)
+    return result.verdict is not DrillVerdict.RESTORES
 
 
 def below_verdict(blocks: Sequence[Answer]) -> list[Answer]:
@@ -62,6 +78,7 @@ def answer_attempt(drill: LoadedDrill, outcome: DrillOutcome, managers: int, nam
     """Return the summary of one attempt at one disaster, which says nothing about the rest of the drill."""
     lab = {"managers": str(managers)}
     unsigned = build_certificate(drill, (), [outcome.disaster], [outcome], lab, trial_count=1, repeat_command="")
+    unsigned = add_missing_proof(unsigned, drill.drill, [outcome])
     (answer,) = list_answers(replace(unsigned, left_out=()), names)
     return replace(answer, rows=[(label, text) for label, text in answer.rows if label is not Label.NEXT])
 
@@ -96,8 +113,10 @@ def _overall_headline(certificate: Certificate) -> Message:
 
 def _passed_rows(certificate: Certificate) -> Iterator[Row]:
     passed = [each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES]
-    if certificate.verdict is DrillVerdict.RESTORES:
-        yield from Label.BACK.rows(answers.describe_restored_data(passed, certificate.reasons))
+    has_failed = certificate.verdict not in (DrillVerdict.RESTORES, DrillVerdict.UNKNOWN)
+    if not has_failed and not any(_has_own_answer(certificate, each) for each in certificate.disasters):
+        back = answers.describe_restored_data(certificate.disasters, certificate.reasons, certificate.unproven)
+        yield from Label.BACK.rows(back)
     elif passed:
         yield Label.PASSED, message("{each:,}", each=[each.disaster.value for each in passed])
     if certificate.faults:
@@ -124,7 +143,7 @@ def _suggest_next_test(certificate: Certificate) -> Message:
     if STAND_IN_CAVEAT in certificate.does_not_prove:
         return message("Test your own programs: supply their images, and run the drill without stand-ins.")
     if certificate.unproven:
-        return message("Prove the rest of the data, and check that with --strict.")
+        return message("Prove the rest of the data.")
     if certificate.disasters and certificate.left_out:
         return message("Test the other disasters: run the drill without --disaster.")
     if not certificate.faults or not includes_all(certificate.faults.table()):

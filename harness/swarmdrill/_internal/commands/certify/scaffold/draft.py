@@ -56,7 +56,7 @@ class Draft:
             comments["disasters"] += (
                 "\nAdd data-damaged to also test a restore over existing data, as after a bad upgrade."
             )
-        lines = [f"# yaml-language-server: $schema=./{schema_file}\nversion: 1\n", _dump_key("name", name)]
+        lines = [f"# yaml-language-server: $schema=./{schema_file}\nversion: 2\n", _dump_key("name", name)]
         lines += [f"# {' '.join(note.split())}\n" for note in self.notes]
         for key, value in sections.items():
             if value:

@@ -12,10 +12,12 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 )
 from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
 from swarmdrill._internal.commands.upgrade.report.checks import MINOR_SCOPES, summarize_minor_risks
+from swarmdrill._internal.judge.proof import without_refusals
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import describe_consequence, not_checked_lines, select_relevant
 from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
 from swarmdrill._internal.reports.answer import Answer, Label, Row, fix_rows, with_id
+from swarmdrill._internal.reports.proof import proof_rows
 
 ROLLBACK_METHOD_LABELS = {
     RollbackMethod.ENGINES: message("downgrade only"),
@@ -32,6 +34,11 @@ def build_answer(outcome: UpgradeOutcome, names: Sequence[str] = ()) -> Answer:
         *_reason_rows(outcome),
         *Label.WHERE.rows(names),
         *fix_rows([*outcome.advice.values(), *(each.advice for each in failed_checks)]),
+        *proof_rows(
+            outcome.missing_proof,
+            has_passed=outcome.verdict is Decision.GO,
+            has_failed=outcome.verdict is Decision.NO_GO,
+        ),
         *Label.NOTE.rows(outcome.assumptions),
         *Label.TIME.rows(_describe_costs(outcome)),
         *Label.WARNING.rows(_list_warnings(outcome)),
@@ -48,7 +55,7 @@ def qualifies_decision(gap: str) -> bool:
 
 
 def _reason_rows(outcome: UpgradeOutcome) -> Iterator[Row]:
-    for reason in outcome.reasons:
+    for reason in without_refusals(outcome.reasons, outcome.missing_proof):
         if reason in outcome.consequences:
             yield Label.CONSEQUENCE, describe_consequence(reason)
         else:

@@ -33,6 +33,7 @@ from swarmdrill._internal.judge.wording import (
 from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.reports import markdown, owned_files, templates
 from swarmdrill._internal.reports.answer import PLAIN, Answer, Label, Style, format_details
+from swarmdrill._internal.reports.proof import qualify_headline
 
 JSON_FILE, HTML_FILE, MARKDOWN_FILE, ENVELOPE_FILE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
 DECISION_LABELS = {
@@ -87,8 +88,8 @@ def write_report(outcome: UpgradeOutcome, directory: Path, signing_key: Path) ->
 
 def verdict_line(outcome: UpgradeOutcome) -> str:
     if outcome.verdict is Decision.GO and outcome.assumptions:
-        return message("✓ GO, with assumptions")
-    return DECISION_LABELS[outcome.verdict]
+        return qualify_headline(message("✓ GO, with assumptions"), outcome.missing_proof)
+    return qualify_headline(DECISION_LABELS[outcome.verdict], outcome.missing_proof)
 
 
 def describe_step_impact(step: UpgradeStep) -> str:

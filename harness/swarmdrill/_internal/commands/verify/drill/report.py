@@ -15,11 +15,13 @@ from swarmdrill._internal.base.serialization import RedactedText
 from swarmdrill._internal.commands.verify.drill.verdict import advice_for
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.judge.causes import pair_with_causes
+from swarmdrill._internal.judge.proof import MissingProof, without_refusals
 from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import collect_advice, describe_consequence, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.reports.answer import PLAIN, Answer, Label, Row, Style, fix_rows, with_id
+from swarmdrill._internal.reports.proof import proof_rows, qualify_headline
 
 RESULT_FILE = "verification.json"
 ENVELOPE_FILE = "verification.dsse.json"
@@ -85,6 +87,7 @@ class DrillVerification:
     seconds: float = 0.0
     private_log: RedactedText = ""
     observations: str = ""
+    missing_proof: Sequence[MissingProof] = ()
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property
     @property
@@ -123,16 +126,21 @@ def format_result(result: DrillVerification, reports_dir: Path, style: Style = P
         BackupVerdict.FAILED: message("✗ {name}: the backup failed the restore test", name=result.name),
         BackupVerdict.UNKNOWN: message("? {name}: it is unknown whether the backup is good", name=result.name),
     }[result.verdict]
-    return Answer(headline, [*answer_rows(result, reports_dir)]).format(style)
+    return Answer(qualify_headline(headline, result.missing_proof), [*answer_rows(result, reports_dir)]).format(style)
 
 
 def answer_rows(result: DrillVerification, reports_dir: Path) -> Iterator[Row]:
     yield from (each.as_row() for each in result.findings if not each.is_warning)
-    yield from Label.WHY.rows(result.unknown_causes)
+    yield from Label.WHY.rows(without_refusals(result.unknown_causes, result.missing_proof))
     yield from fix_rows(result.advice.values())
+    has_failed = result.verdict is BackupVerdict.FAILED
+    yield from proof_rows(result.missing_proof, has_passed=result.good, has_failed=has_failed)
     yield from (each.as_row() for each in result.findings if each.is_warning)
     # Without findings, omit the required checks that could not run: they are among the `unknown_causes`.
-    unchecked = (each for each in result.not_checked if not each.required or result.findings)
+    unproven = {each.name for each in result.missing_proof}
+    unchecked = (
+        each for each in result.not_checked if not each.required or (result.findings and each.what not in unproven)
+    )
     yield from Label.NOTE.rows([*result.assumptions, *result.notes, *not_checked_lines(unchecked)])
     yield from Label.NOTE.rows(_format_measurements(result))
     yield Label.MORE, message("signed result: {file}", file=reports_dir / RESULT_FILE)

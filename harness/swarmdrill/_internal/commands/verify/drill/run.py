@@ -49,6 +49,7 @@ from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
 from swarmdrill._internal.pipeline.execution.steps import StepRun
 from swarmdrill._internal.pipeline.health import read_drill_health
+from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.pipeline.share_checks import describe_emulated_shares
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 
@@ -157,7 +158,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     require_step_needs_met(step_runs, declared, has_drill_failed=bool(without_warnings(findings)))
     recording = Recording((checkpoint,) if checkpoint else (), read_drill_health(cluster, findings, step_runs))
     outcome.recording = concealer.conceal_record(recording).dump()
-    judgement = judge_restore(recording, step_findings, limitations)
+    judgement = judge_restore(recording, step_findings, limitations, read_proof_rule(declared))
     not_covered = _list_not_checked(declared, checkpoint.observation) if checkpoint else ()
     judgement = replace(judgement, assumptions=[*judgement.assumptions, *_describe_shares(declared, cluster)])
     outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *not_covered])

@@ -19,8 +19,11 @@ from swarmdrill._internal.judge.expectations import (
     check_expected_services,
     find_assumptions,
     find_unchecked_expectations,
+    find_unproven_databases,
+    find_unproven_expectations,
 )
 from swarmdrill._internal.judge.observation import Observation
+from swarmdrill._internal.judge.proof import MissingProof, ProofRule, list_refusals, merge_missing
 from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.judge.recording import Recording
 from swarmdrill._internal.judge.results import NotChecked
@@ -68,13 +71,16 @@ class Judgement:
     unknown_causes: Sequence[Message] = ()
     not_checked: Sequence[NotChecked] = ()
     assumptions: Sequence[Message] = ()
+    missing_proof: Sequence[MissingProof] = ()
 
     @property
     def verdict(self) -> BackupVerdict:
         return BackupVerdict.from_findings(self.findings, self.unknown_causes)
 
 
-def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitations: Sequence[Message]) -> Judgement:
+def judge_restore(
+    recording: Recording, step_findings: Sequence[Reason], limitations: Sequence[Message], rule: ProofRule | None = None
+) -> Judgement:
     """Return the findings and the causes of an unknown verdict, from the failed steps and the last observation.
 
     `limitations` are the ways in which the lab differs from production, such as a missing image. If they could explain
@@ -83,14 +89,18 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
     findings = [*step_findings]
     not_checked: list[NotChecked] = []
     assumptions: list[Message] = []
+    missing_proof: Sequence[MissingProof] = ()
     if recording.checkpoints:
         checkpoint = recording.checkpoints[-1]
         assessment = checkpoint.assess()
         findings += assessment.failures
         not_checked += [*assessment.not_checked, *find_unchecked_expectations(checkpoint.observation)]
         assumptions += find_assumptions(checkpoint.observation)
+        missing_proof = _find_missing_proof(checkpoint.observation, not_checked, rule or ProofRule())
     failures = without_warnings(findings)
-    missing_evidence = [each.describe() for each in not_checked if each.required]
+    unproven = {each.name for each in missing_proof}
+    missing_evidence = [each.describe() for each in not_checked if each.required and each.what not in unproven]
+    missing_evidence += list_refusals(missing_proof)
     unknown_causes: list[Message] = []
     if not failures and not recording.checkpoints:
         unknown_causes.append(message("The restored swarm was not observed"))
@@ -102,7 +112,14 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
         unknown_causes += missing_evidence
     elif all(map(_may_be_caused_by_lab, failures)):
         unknown_causes += (message("The cause may be the lab, not the backup: {why}", why=each) for each in limitations)
-    return Judgement(findings, unknown_causes, not_checked, assumptions)
+    return Judgement(findings, unknown_causes, not_checked, assumptions, missing_proof)
+
+
+def _find_missing_proof(now: Observation, not_checked: Sequence[NotChecked], rule: ProofRule) -> Sequence[MissingProof]:
+    unchecked = rule.apply(find_unproven_expectations(now, not_checked))
+    if not rule.is_required:  # no version lets a real backup pass without these checks
+        unchecked = tuple(each.refuse() for each in unchecked)
+    return merge_missing([*unchecked, *rule.apply(find_unproven_databases(now))])
 
 
 def _may_be_caused_by_lab(failure: Reason) -> bool:

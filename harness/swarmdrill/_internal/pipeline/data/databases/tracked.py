@@ -54,6 +54,7 @@ class TrackedDatabase:
     node_path: str = ""  # of a SQLite file in a named volume or bind mount
     clients: frozenset[str] = frozenset()  # the services that count as its users if connections cannot show them
     impact: Impact = "spared"  # of the disaster
+    was_hit: bool = False
     damaged_rows: int | None = None  # by `data-damaged`
     differing_keys: tuple[Message, ...] = ()  # at the last check. They must stay out of reports.
     is_shared: bool = False  # its `source` is on a share
@@ -162,6 +163,7 @@ class TrackedDatabase:
             copied_by=copied_by,
             accepted_copy=entry.accept_copy or "",
             damaged_rows=self.damaged_rows,
+            was_hit=self.was_hit,
             unwatched=report.skipped or (report.uncertain if copied_by else ""),
             left_out=list_left_out(history.last_backup),
         )

@@ -337,6 +337,10 @@ class DatabaseTracker:
         """Stop the writers. After `damage`, return the listed databases that have lost something."""
         self.stop_writers(cluster)
         self.is_restored, self._new_names = True, new_names
+        if without_store := [each for each in self.readable if not each.stores]:
+            running = {task.id for _, task in self._with_tasks(cluster)}
+            for database in without_store:
+                database.was_hit = database.found.task.id not in running
         if damage is None:
             return []
         damaged = []
@@ -345,6 +349,7 @@ class DatabaseTracker:
                 continue
             snapshot = database.read(cluster, task, contents=True)
             if database.assess_damage(damage, snapshot, task):
+                database.was_hit = not database.stores
                 damaged.append(database.describe())
         return damaged
 

@@ -1,0 +1,91 @@
+"""Define missing proof, and the one rule by which `certify`, `upgrade` and `verify --drill` decide on it."""
+
+import dataclasses
+from collections.abc import Iterable, Sequence
+from enum import StrEnum
+
+from pydantic import ConfigDict
+from pydantic.dataclasses import dataclass
+
+from swarmdrill._internal.base.errors import LabBroken, NotProven
+from swarmdrill._internal.base.messages import Message, from_stored_text, message
+from swarmdrill._internal.base.serialization import RedactedText
+from swarmdrill._internal.judge.reasons import Cause
+
+
+class Ruling(StrEnum):
+    """What a missing proof does to a pass. Only version 1 of drill.yaml tolerates one."""
+
+    REFUSED = "refused"
+    ACCEPTED = "accepted"
+    TOLERATED = "tolerated"
+
+
+@dataclass(frozen=True, config=ConfigDict(extra="forbid", use_attribute_docstrings=True))
+class MissingProof:
+    """Listed data that is not proven to be back, or a traffic step that is not proven to work again."""
+
+    name: RedactedText
+    why: RedactedText
+    next_step: RedactedText = ""
+    """The shortest way to a proof; empty if `why` says it."""
+    accept_as: tuple[RedactedText, ...] = ()
+    """The names under which `data.accept_unproven` accepts it; empty if it cannot be accepted."""
+    is_traffic: bool = False
+    ruling: Ruling = Ruling.TOLERATED
+
+    @property
+    def cause(self) -> Cause:
+        return Cause.TRAFFIC_FAILED if self.is_traffic else Cause.DATA_NOT_PROVEN
+
+    def refuse(self) -> "MissingProof":
+        """Return it as strict mode refuses it in version 1, which has no acceptance."""
+        return dataclasses.replace(self, ruling=Ruling.REFUSED, accept_as=())
+
+    def describe(self) -> Message:
+        why = from_stored_text(self.why)
+        return why if self.is_traffic else message("{name} is not proven: {why}", name=self.name, why=why)
+
+
+@dataclasses.dataclass(frozen=True)
+class ProofRule:
+    """Whether a pass needs proof, and the names for which the user does without it."""
+
+    is_required: bool = False
+    accepted: frozenset[str] = frozenset()
+
+    def apply(self, missing: Iterable[MissingProof]) -> tuple[MissingProof, ...]:
+        return merge_missing(dataclasses.replace(each, ruling=self._rule_on(each)) for each in missing)
+
+    def _rule_on(self, missing: MissingProof) -> Ruling:
+        if not self.is_required:
+            return Ruling.TOLERATED
+        return Ruling.REFUSED if self.accepted.isdisjoint(missing.accept_as) else Ruling.ACCEPTED
+
+
+def merge_missing(missing: Iterable[MissingProof]) -> tuple[MissingProof, ...]:
+    """Keep one entry for each store and step: the first that is refused, or else the first."""
+    by_name: dict[tuple[str, bool], MissingProof] = {}
+    for each in sorted(missing, key=lambda each: each.ruling is not Ruling.REFUSED):
+        by_name.setdefault((each.name, each.is_traffic), each)
+    return tuple(by_name.values())
+
+
+def list_refusals(missing: Iterable[MissingProof]) -> list[Message]:
+    """Return the causes that turn a pass into an unknown verdict."""
+    return [each.describe() for each in missing if each.ruling is Ruling.REFUSED]
+
+
+def without_refusals(unknown_causes: Iterable[str], missing: Sequence[MissingProof]) -> list[str]:
+    """Return the causes of an unknown verdict other than missing proof, such as a failure of the lab."""
+    refusals = list_refusals(missing)
+    return [each for each in unknown_causes if each not in refusals]
+
+
+def lacks_only_proof(unknown_causes: Sequence[str], missing: Sequence[MissingProof]) -> bool:
+    return bool(unknown_causes) and not without_refusals(unknown_causes, missing)
+
+
+def error_for(unknown_causes: Sequence[str], missing: Sequence[MissingProof]) -> type[LabBroken]:
+    """Return the error with which a job's test reports an unknown verdict."""
+    return NotProven if lacks_only_proof(unknown_causes, missing) else LabBroken

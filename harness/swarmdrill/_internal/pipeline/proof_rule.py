@@ -1,0 +1,118 @@
+"""Apply a drill file's rule for missing proof: to a lab's observations, and in advance for `--check`."""
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.judge.coverage import list_unproven_stores
+from swarmdrill._internal.judge.missing_proof import (
+    SUPPLY_IMAGE,
+    find_missing_proof,
+    find_unexplained_changes,
+    find_untested_data,
+)
+from swarmdrill._internal.judge.proof import MissingProof, ProofRule
+from swarmdrill._internal.judge.recording import Checkpoint
+from swarmdrill._internal.pipeline.data.declared import DeclaredData
+from swarmdrill._internal.pipeline.request.disaster_traits import DataImpact, LostMachines, traits_of
+from swarmdrill._internal.pipeline.request.drill_file import DisasterName
+from swarmdrill._internal.pipeline.stacks.placement import Nodes, eligible_nodes
+
+
+def read_proof_rule(declared: DeclaredData) -> ProofRule:
+    accepted = (name for entry in declared.data.accept_unproven for name in _resolve(entry, declared))
+    return ProofRule(declared.drill.drill.requires_proof, frozenset(accepted))
+
+
+def _resolve(entry: str, declared: DeclaredData) -> set[str]:
+    """Return the step, store or database that an entry of `data.accept_unproven` names."""
+    if entry in (*declared.data.traffic_names, *declared.data.query_names):
+        return {entry}
+    return declared.resolve_stores(entry) or declared.resolve_services(entry) & _list_read_services(declared)
+
+
+def _list_read_services(declared: DeclaredData) -> set[str]:
+    entries = [each.service for each in declared.data.databases] + [each.service for each in declared.data.queries]
+    return {name for each in entries for name in declared.resolve_services(each)}
+
+
+def find_acceptance_errors(declared: DeclaredData) -> Iterator[Message]:
+    data = declared.data
+    for number, entry in enumerate(data.accept_unproven):
+        if len(matches := _resolve(entry, declared)) != 1:
+            text = message(
+                "{name} must name one store, database, query or traffic step. Choose from: {names:,}",
+                name=entry,
+                names=sorted(matches or {*_list_data(declared), *data.traffic_names}) or [message("none")],
+            )
+            yield declared.drill.file.error_at(("data", "accept_unproven", number), text).message
+
+
+def assess_proof(
+    declared: DeclaredData, checkpoints: Sequence[Checkpoint], other_restores: Iterable[Checkpoint] = ()
+) -> tuple[Sequence[MissingProof], Sequence[MissingProof] | None]:
+    """Return what one lab left not proven, and the data that it did not test. The latter is None without a restore."""
+    if not checkpoints or not checkpoints[-1].baseline.data.restore_has_begun:
+        return (), None
+    rule = read_proof_rule(declared)
+    unexplained = (each for restore in other_restores for each in find_unexplained_changes(restore))
+    missing = rule.apply([*find_missing_proof(checkpoints), *unexplained, *_find_skipped_steps(declared)])
+    if declared.drill.drill.strict and not rule.is_required:
+        names = {str(each.store) for each in list_unproven_stores(checkpoints, strict_only=True)}
+        missing = tuple(each.refuse() if each.name in names else each for each in missing)
+    return missing, rule.apply(find_untested_data(checkpoints[-1]))
+
+
+def _find_skipped_steps(declared: DeclaredData) -> Iterator[MissingProof]:
+    """Yield the queries and traffic steps that cannot run, because a stand-in replaces their service."""
+    data, why = declared.data, message("A stand-in ran in its place")
+    for name, query in zip(data.query_names, data.queries, strict=True):
+        if declared.resolve_services(query.service) & declared.stand_in_services:
+            yield MissingProof(f"query {name}", why, SUPPLY_IMAGE, (name,))
+    for name, step in zip(data.traffic_names, data.traffic, strict=True):
+        if step.service and declared.resolve_services(step.service) & declared.stand_in_services:
+            text = message("{name} is not proven: {why}", name=name, why=why)
+            yield MissingProof(name, text, SUPPLY_IMAGE, (name,), is_traffic=True)
+
+
+def warn_of_untested_data(declared: DeclaredData, nodes: Nodes) -> Iterator[Message]:
+    """Name the listed data that none of the disasters can destroy, wherever its tasks run."""
+    drill, accepted = declared.drill.drill, read_proof_rule(declared).accepted
+    untested = []
+    for name, services in _list_data(declared).items():
+        stores = {each.name for each in declared.mounts if each.service in services and not each.read_only}
+        stores = {name} if name in stores else stores
+        is_shared = bool(stores) and all(map(declared.shared_path_of, stores))
+        holders = set() if is_shared else _list_possible_nodes(declared, services, nodes)
+        is_tested = any(_may_destroy(each, drill.victims.get(each, ""), holders) for each in drill.disaster_names)
+        if not is_tested and accepted.isdisjoint({name, *stores}):
+            untested.append(name)
+    if untested:
+        yield message(
+            "No disaster in this drill destroys all of {names:,}, so that data will not be proven. "
+            "Add volumes-lost to `disasters`.",
+            names=untested,
+        )
+
+
+def _list_data(declared: DeclaredData) -> dict[str, set[str]]:
+    """Return the services that use each listed store or database. A query counts only if nothing else is listed."""
+    data = declared.data
+    stores = declared.resolve_stores(*data.volumes, *data.binds).union(*map(declared.stores_for_query, data.queries))
+    users = {name: {each.service for each in declared.mounts if each.name == name} for name in sorted(stores)}
+    users |= {name: {name} for each in data.databases for name in declared.resolve_services(each.service)}
+    return users or {name: set() for name in data.query_names}
+
+
+def _list_possible_nodes(declared: DeclaredData, services: set[str], nodes: Nodes) -> set[str]:
+    """Return the nodes that the constraints allow, or all of them if only the lab can tell."""
+    stacks = declared.stacks.items()
+    models = (each for stack, file in stacks for name, each in file.services.items() if f"{stack}_{name}" in services)
+    return {name for each in models for name in eligible_nodes(each, nodes)} or {*nodes}
+
+
+def _may_destroy(disaster: DisasterName, victim: str, holders: set[str]) -> bool:
+    traits = traits_of(disaster)
+    if traits.data is DataImpact.ALL_LOST or traits.machines is LostMachines.NONE:
+        return traits.may_destroy_stores
+    role = "worker" if traits.machines is LostMachines.ONE_WORKER else "manager"
+    return victim in holders if victim else any(each.startswith(role) for each in holders)
