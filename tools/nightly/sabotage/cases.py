@@ -62,7 +62,11 @@ class Case:
             shutil.copytree(directory, to / directory.name)
         if self.overlay:
             shutil.copytree(Path(__file__).with_name(self.overlay), to / self.of, dirs_exist_ok=True)
-        return self.apply_changes(to / self.of)
+        drill = self.apply_changes(to / self.of)
+        if self.change:  # its expected verdict follows from the findings alone, as in version 1
+            text = drill.read_text(encoding="utf-8")
+            drill.write_text(text.replace("\nversion: 2\n", "\nversion: 1\n"), encoding="utf-8")
+        return drill
 
     def apply_changes(self, directory: Path) -> Path:
         """Make the case's replacements in a copy of its procedure, and return the drill file."""

@@ -43,7 +43,7 @@ RECREATION_CAVEATS = (
     message("The contents of recreated secrets that no container uses."),
     message("Network subnets, service addresses and join tokens, which are allocated again."),
 )
-_COVERAGE_CAVEAT = message("Volumes, bind mounts and images that the coverage table does not show as restored.")
+_COVERAGE_CAVEAT = message("Volumes, bind mounts and images that the coverage table does not show as back.")
 # This takes its place in a run of faults only, which has no coverage table.
 _UNLISTED_DATA_CAVEAT = message("Images, and the volumes and bind mounts that `data` does not list.")
 GENERAL_CAVEATS = (
