@@ -20,22 +20,20 @@ TOX_PARALLEL := .venv/bin/tox run-parallel $(TOX_OPTIONS) --parallel all --paral
 # For pytest: make scenarios ARGS="-k quorum --keep=failed"
 ARGS =
 PASS = $(if $(strip $(MORE) $(ARGS)),-- $(strip $(MORE) $(ARGS)))
-# For `make bench`: the commit to compare HEAD with.
-BASE =
 
 # The settings of `swarmdrill --help` as make variables. N is the number of clusters to run in parallel, or auto.
 SETTINGS := PROVIDER PROCEDURE DOCKER_HOST ENGINE MANAGERS WORKERS CLIENT EVEN_MANAGERS KEEP EXPORT PAUSE REUSE REPEAT EXAMPLES \
   NODE_DISK DAEMON_JSON TIMEOUT_SCALE SUBNET REGISTRY REPORTS_DIR STATE_DIR RECORD_STATES CLAIMS SHARD PROFILE N
 # Only command-line variables count: an environment variable of the same name may be meant for another program.
 GIVEN := $(foreach name,$(filter-out .% MAKE%,$(.VARIABLES)),$(if $(filter command,$(origin $(name))),$(name)))
-UNKNOWN := $(filter-out $(SETTINGS) SWARMDRILL_% ARGS BASE CONTAINER PYTHON,$(GIVEN))
+UNKNOWN := $(filter-out $(SETTINGS) SWARMDRILL_% ARGS CONTAINER PYTHON,$(GIVEN))
 $(if $(UNKNOWN),$(error there is no setting $(UNKNOWN); there are $(SETTINGS), and ARGS for pytest))
 # Export non-empty settings without expanding them, because a path may contain # or $.
 $(foreach name,$(filter $(SETTINGS),$(GIVEN)),$(if $(strip $(value $(name))),$(eval export SWARMDRILL_$(name) = $$(value $(name)))))
 
 $(if $(filter yes no auto,$(CONTAINER)),,$(error CONTAINER must be yes, no or auto))
 # These targets need no setup, or need the host itself. So do virtual machines.
-HOST_TARGETS := help clean lock drill-vm fresh fresh-proof stock-host
+HOST_TARGETS := help clean lock scenarios-vm drill-vm nightly-machines fresh fresh-proof stock-host
 OTHER_PROVIDER := $(filter-out docker,$(SWARMDRILL_PROVIDER))
 ifneq ($(filter-out $(HOST_TARGETS),$(MAKECMDGOALS)),)
   ifeq ($(CONTAINER),yes)
@@ -59,11 +57,14 @@ $(filter $(HOST_TARGETS),$(MAKECMDGOALS)):
 	@$(MAKE) --no-print-directory $@
 else # to the end of this file
 
+# `help` lists a target with ## for users, and one with ### for maintainers.
+list_targets = sed -nE 's/^([a-z-]+):.* $(1) (.*)/\1 \2/p' $(MAKEFILE_LIST) | while read -r target text; do \
+  printf '  %-17s %s\n' "$$target" "$$text"; done
 .PHONY: help
 help:  ## list the targets
-	@echo 'make TARGET [ENGINE=] [PROVIDER=] [KEEP=] [N=] [CONTAINER=yes] ... [ARGS="-k quorum"], and what `swarmdrill drill --help` lists'
-	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/\1 \2/p' $(MAKEFILE_LIST) | while read -r target text; do \
-	  printf '  %-12s %s\n' "$$target" "$$text"; done
+	@echo 'make TARGET [ENGINE=] [PROVIDER=] [KEEP=] [N=] [CONTAINER=yes] ... [ARGS="-k quorum"]; docs/labs.md has all settings'
+	@printf '\nTo use swarmdrill:\n'; $(call list_targets,##)
+	@printf '\nTo maintain it (CONTRIBUTING.md):\n'; $(call list_targets,###)
 
 .PHONY: setup
 setup:  ## install missing requirements; safe to repeat
@@ -75,22 +76,26 @@ ifeq ($(strip $(ARGS)),)
 quickstart: SETUP = PYTHONPATH=harness $(PYTHON) -m swarmdrill._internal.cli.host.quick_setup
 endif
 quickstart: setup  ## set up, run the full flow and the restore of one manager, and write the report
-	@.venv/bin/swarmdrill drill --quick $(ARGS)
+	@.venv/bin/swarmdrill scenarios --quick $(ARGS)
 
 # Runs as many clusters in parallel as this host can hold, unless N= sets the number. N=0 runs in a single process.
-.PHONY: drill
-drill scenarios: export SWARMDRILL_N := $(or $(strip $(N)),auto)
-drill: setup  ## run every scenario and make the report
-	@$(TOX) -e scenarios $(PASS)
+scenarios: export SWARMDRILL_N := $(or $(strip $(N)),auto)
+scenarios: setup  ## run every scenario and write the report; ARGS= passes options to pytest
 
-.PHONY: drill-vm
-drill-vm: export SWARMDRILL_PROVIDER := libvirt
-drill-vm: export SWARMDRILL_N := 0
-drill-vm: setup  ## run the full flow and the restore of one manager on virtual machines
+.PHONY: scenarios-vm
+scenarios-vm: export SWARMDRILL_PROVIDER := libvirt
+scenarios-vm: export SWARMDRILL_N := 0
+scenarios-vm: setup  ## run the full flow and the restore of one manager on virtual machines
 	@$(TOX) -e machines $(PASS)
 
+# Earlier names.
+.PHONY: drill drill-vm catalogue
+drill: scenarios
+drill-vm: scenarios-vm
+catalogue: messages
+
 .PHONY: check
-check: setup  ## lint, types and the quick unit tests: the check between commits
+check: setup  ### lint, types and the quick unit tests: the check between commits
 	@$(TOX_PARALLEL) -e lint,types,unit
 
 # $(call run_suites,ENVIRONMENTS,JUNIT FILES) ends with the conclusions of `core`, if it ran, and one total. tox
@@ -99,76 +104,75 @@ run_suites = since=$$(date +%s); status=0; $(TOX_PARALLEL) -e $(1) || status=$$?
   $(if $(filter core,$(2)),find reports/junit -name core.txt -newermt @$$((since - 1)) -exec cat {} +;) \
   .venv/bin/python .ci/count --since=$$since reports/junit $(2) && exit $$status
 TEST := lint,types,unit,core
-INTEGRATION := images,site,slow,sessions,package,programs,lab,judge,chosen
+INTEGRATION := images,site,slow,sessions,package,programs,lab,judge
 # .ci/run divides `make integration` into three stages. The first needs no images, but downloads them while it tests.
 CI_HOST := images,site,slow,sessions,package,programs
 CI_LAB := images,lab
-CI_VERDICTS := images,judge,chosen
+CI_VERDICTS := images,judge
 SUITE_TARGETS := test integration ci-host ci-lab ci-verdicts
 
 .PHONY: $(SUITE_TARGETS)
 $(SUITE_TARGETS): export SWARMDRILL_PROVIDER := docker
 $(SUITE_TARGETS): export SWARMDRILL_N := $(or $(strip $(N)),2)
-test: setup  ## lint, types, the quick unit tests, and on real labs the full flow and the restore of one manager
+test: setup  ### lint, types, the quick unit tests, and on real labs the full flow and the restore of one manager
 	@$(call run_suites,$(TEST),unit core)
 
-# `judge` and `chosen` run side by side, with two labs each: alone, `judge` would end with minutes of a single small lab.
-integration ci-verdicts: export JUDGE_WORKERS := 2
-integration: setup  ## the other suites that a change must pass: the site, simulations, the package, labs and verdicts
-	@$(call run_suites,$(INTEGRATION),slow sessions package programs lab judge scenarios)
+integration: setup  ### the other suites that a change must pass: the site, simulations, the package, labs and verdicts
+	@$(call run_suites,$(INTEGRATION),slow sessions package programs lab judge)
 ci-host: setup
 	@$(call run_suites,$(CI_HOST),slow sessions package programs)
 ci-lab: setup
 	@$(call run_suites,$(CI_LAB),lab)
 ci-verdicts: setup
-	@$(call run_suites,$(CI_VERDICTS),judge scenarios)
+	@$(call run_suites,$(CI_VERDICTS),judge)
 
-.PHONY: lint site types unit slow sessions package programs browser lab judge scenarios bench report claims catalogue
-lint: setup  ## check style and format with ruff
-site: setup  ## build the documentation site, and check its links
-types: setup  ## check types with mypy
-unit: setup  ## run the quick unit tests, isolated from this host
-slow: setup  ## run the isolated tests that simulate drills, run whole commands or read the whole repository
-sessions: setup  ## run the isolated tests that start pytest or swarmdrill, or use released names
-programs: setup  ## test the harness against this host's programs, without a lab
-package: setup  ## build the wheel and test it outside the checkout
-browser: setup  ## test the lessons in headless Chromium, with axe-core
-lab: setup  ## test the harness on real labs
-judge: setup  ## test the verdicts of certify, verify and upgrade on real labs
-scenarios: setup  ## run the scenarios; ARGS= passes options to pytest
-bench: setup  ## run the benchmarks; BASE=COMMIT compares with that commit, N= sets the rounds
+.PHONY: lint site types unit slow sessions package programs browser lab judge scenarios bench report claims
+lint: setup  ### check style and format with ruff
+site: setup  ### build the documentation site, and check its links
+types: setup  ### check types with mypy
+unit: setup  ### run the quick unit tests, isolated from this host
+slow: setup  ### run the isolated tests that simulate drills, run whole commands or read the whole repository
+sessions: setup  ### run the isolated tests that start pytest or swarmdrill, or use released names
+programs: setup  ### test the harness against this host's programs, without a lab
+package: setup  ### build the wheel and test it outside the checkout
+browser: setup  ### test the lessons in headless Chromium, with axe-core
+lab: setup  ### test the harness on real labs
+judge: setup  ### test the verdicts of certify, verify and upgrade on real labs
+bench: setup  ### run the benchmarks; ARGS=NAME selects one, N= sets the rounds
 report: setup  ## make the HTML report of the last run
-claims: setup  ## report the stored evidence for each claim; ARGS=--docs writes docs/claims.md too
-catalogue: setup  ## extract the translatable messages to .swarmdrill/swarmdrill.pot
-bench: MORE = $(if $(strip $(BASE)),--base=$(strip $(BASE))) $(if $(strip $(N)),--rounds=$(strip $(N)))
-lint site types unit slow sessions package programs browser lab judge scenarios bench report claims catalogue:
+claims: setup  ## report the stored evidence for each claim
+bench: MORE = $(if $(strip $(N)),--rounds=$(strip $(N)))
+lint site types unit slow sessions package programs browser lab judge scenarios bench report claims:
 	@$(TOX) -e $@ $(PASS)
 
 .PHONY: fresh fresh-proof
-fresh: setup  ## run setup, quickstart and clean on a bare Debian machine
+fresh: setup  ### run setup, quickstart and clean on a bare Debian machine
 	@$(TOX) -e fresh $(PASS)
-fresh-proof: setup  ## plant faults, and see whether `make fresh` notices each
+fresh-proof: setup  ### plant faults, and see whether `make fresh` notices each
 	@$(TOX) -e fresh -- --proof
 
 .PHONY: mutation
-mutation: setup  ## plant a sample of bugs in the verdict code, and count those that the unit tests catch
+mutation: setup  ### plant a sample of bugs in the verdict code, and count those that the unit tests catch
 	@$(TOX) -e mutation $(PASS)
 
 .PHONY: stock-host
-stock-host: setup  ## run setup, certify, the action and the launcher on Debian's own kernel, in QEMU
+stock-host: setup  ### run setup, certify, the action and the launcher on Debian's own kernel, in QEMU
 	@.venv/bin/python -m stock_host $(ARGS)
 
-.PHONY: nightly
-nightly: setup  ## run the tests that are too slow for .ci/run, oldest results first; ARGS=--minutes=60 sets a budget
-	@.venv/bin/python -m nightly $(ARGS)
-
-.PHONY: campaign
-campaign: setup  ## run and store the missing trials (takes hours); ARGS=--plan only lists them
-	@.venv/bin/python -m campaign $(ARGS)
+.PHONY: nightly nightly-machines
+nightly: setup  ### run or resume the slow tests on containers, for at most three hours
+nightly-machines: setup  ### run or resume the slow tests on VMs and other hosts, for at most two hours
+nightly-machines: MORE = --suite=machines -n 0
+nightly nightly-machines:
+	@$(TOX) -e nightly $(PASS)
 
 .PHONY: pages
-pages: setup  ## regenerate the pages that are based on docs/results
-	@.venv/bin/python -m campaign.pages
+pages: setup  ### regenerate the pages and tables that are based on stored results
+	@.venv/bin/swarmdrill claims --docs
+	@set -e; for module in docs.site.restore_odds nightly.sabotage.record nightly.upgrades.page nightly.job_seconds; do \
+	  .venv/bin/python -m $$module; done
+	@.venv/bin/python -m swarmdrill._internal.backup.raft.plot --measured docs/images/restore-odds.json \
+	  --out docs/images/restore-odds.svg
 
 # Only swarmdrill knows which files and containers are its own, so this recipe removes nothing itself.
 .PHONY: clean
@@ -187,21 +191,24 @@ clean:  ## remove labs, node images and the work directory; .venv and reports/ s
 	      echo "$$state stays: without .venv nothing here can tell what may go; run make setup, then make clean" >&2; \
 	      exit 1; fi; done; exit $$removed; fi
 
+.PHONY: messages
+messages: setup  ### extract the translatable messages to .swarmdrill/swarmdrill.pot
+	@$(TOX) -e catalogue $(PASS)
+
 .PHONY: translations
-translations: setup  ## compile the translations after editing a .po file
+translations: setup  ### compile the translations after editing a .po file
 	@.venv/bin/pybabel --quiet compile --domain swarmdrill --directory harness/swarmdrill/_internal/base/locale
 
 .PHONY: schemas
-schemas: setup  ## regenerate the JSON schemas after changing a stored format
+schemas: setup  ### regenerate the JSON schemas after changing a stored format
 	@.venv/bin/python -m swarmdrill._internal.reports.schemas
 	@.venv/bin/python -m swarmdrill._internal.reports.inspection_schemas
 	@.venv/bin/python -m swarmdrill._internal.commands.schemas
-	@.venv/bin/python -m nightly.schemas
 	@.venv/bin/python -m swarmdrill._internal.reports.fleet.history.schemas
 
 # uv gets its own environment, so that the lock file is not generated by the packages that it pins.
 .PHONY: lock
-lock:  ## regenerate requirements.lock from pyproject.toml, for every Python this project supports
+lock:  ### regenerate requirements.lock from pyproject.toml, for every Python this project supports
 	@$(PYTHON) -m venv .swarmdrill/uv && .swarmdrill/uv/bin/python -m pip install --quiet \
 	  --require-hashes --no-deps --requirement requirements-uv.lock
 	@.swarmdrill/uv/bin/uv pip compile --quiet --universal --python-version 3.11 --extra dev --upgrade \
@@ -209,7 +216,7 @@ lock:  ## regenerate requirements.lock from pyproject.toml, for every Python thi
 	  --output-file requirements.lock pyproject.toml
 
 .PHONY: wheels
-wheels: setup  ## check that the lock file installs without a compiler on x86-64 and arm64
+wheels: setup  ### check that the lock file installs without a compiler on x86-64 and arm64
 	@.venv/bin/python tools/check_wheels.py
 
 endif

@@ -12,8 +12,7 @@ from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File, Files, InclusionLevel
 from mkdocs.structure.pages import Page
 
-from nightly import page as nightly_page
-from nightly.record import read_all
+from nightly import record as slow_tests
 from nightly.upgrades import page as upgrades_page, record as upgrades_record
 from swarmdrill._internal.reports.claims import changes, track_record
 from swarmdrill._internal.reports.claims.markdown import as_markdown
@@ -51,7 +50,7 @@ GENERATED_EVIDENCE = {
     "track-record.md": "Reported bugs that the scenarios reproduce",
     "recovery-trials.md": "All recovery trials",
     "run-times.md": "Run times of the scenarios",
-    "nightly.md": "Runs of the slow suites",
+    "nightly.md": "Results of the slow tests",
 }
 # These explain words that the program prints.
 SEARCHABLE_EVIDENCE = ("evidence/method.md",)
@@ -116,7 +115,7 @@ def _render_evidence() -> dict[str, str]:
         "evidence/upgrade-matrix.md": upgrades_page.update_page(upgrades, upgrades_record.read_records()),
         "claims.md": as_markdown(matrix, changes.read_claims_snapshot(store.DOCS)),
         "track-record.md": track_record.as_markdown(matrix),
-        "nightly.md": nightly_page.render(read_all()),
+        "nightly.md": slow_tests.render_page(slow_tests.read_results()),
         "recovery-trials.md": runpy.run_path(str(SITE / "recovery_times.py"))["page"](matrix.ledger),
         "run-times.md": runpy.run_path(str(SITE / "catalogue_runs.py"))["page"](),
     }

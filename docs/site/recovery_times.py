@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from statistics import median
 
-from campaign import profile, tables
+from nightly import tables
 from swarmdrill._internal.reports.claims.labels import machine_kind
 from swarmdrill._internal.reports.results.cells import Column
 from swarmdrill._internal.reports.results.ledger import LedgerEntry
@@ -123,8 +123,6 @@ def page(entries: Sequence[LedgerEntry]) -> str:
         backups.append(_titled(title, group_recoveries(stored, BACKUP)))
         restarted = sum(_restarts_all(record) for each in stored for record in each.scenarios)
         outcomes.append(tables.titled(title, restarted, restart_table(stored)))
-    times.insert(1, tables.shortfall(entries, TIMED_BY[RESTORE], profile.columns()))
-    outcomes.insert(1, tables.shortfall(entries, (WORKERS_TOO,), profile.columns()))
     intro = "# All recovery trials\n\nMedians in seconds; see the [method](evidence/recovery.md#method)."
     after = ["## After a restore", *times, "## After a backup", *backups]
     return "\n\n".join([intro, *after, "## Restarting workers and managers together", *outcomes])

@@ -12,7 +12,7 @@ from functools import cache
 from statistics import mean, median
 from typing import TypeVar
 
-from campaign import tables
+from nightly import tables
 from swarmdrill._internal.backup.raft import election_measures as measures
 from swarmdrill._internal.backup.raft.elections import ElectionKind, ElectionTimeline
 from swarmdrill._internal.backup.raft.plot import newest_win_chance

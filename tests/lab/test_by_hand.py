@@ -26,6 +26,7 @@ def test_drill_passes_with_other_lab_sizes(product: Product, managers: int, work
 
 
 @pytest.mark.usefixtures("whole_checkout")
+@pytest.mark.nightly
 def test_bare_vagrant_up_then_reuse(product: Product) -> None:
     """`vagrant up` forms a swarm that status, ssh and `drill --reuse` can use. `destroy` leaves nothing behind."""
     summary = vagrant("up").partition("The swarm is ready:")[2]

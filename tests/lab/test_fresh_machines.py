@@ -60,9 +60,10 @@ def trial(tmp_path: Path, whole_checkout: None) -> Iterator[Run]:
 
 @pytest.mark.parametrize(
     "signum",
-    [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.nightly)],
+    [signal.SIGINT, signal.SIGTERM],
     ids=lambda signum: signum.name,
 )
+@pytest.mark.nightly
 def test_an_interrupted_trial_removes_its_machines(trial: Run, signum: signal.Signals) -> None:
     trial.signal(signum)
     assert trial.wait() == 130, trial.text()

@@ -34,13 +34,8 @@ def in_teardown(run: Run) -> None:
     run.wait_for("StepStarted", title="take the lab down")
 
 
-def signals_nightly_except(chosen: signal.Signals) -> list[object]:
-    """Return all signals as parameters, with all but `chosen` marked as nightly."""
-    return [pytest.param(each, id=each.name, marks=[] if each is chosen else pytest.mark.nightly) for each in SIGNALS]
-
-
-# Covers each signal and each moment once. The other combinations run nightly.
-ALWAYS_RUN = [(signal.SIGINT, at_boot), (signal.SIGTERM, in_scenario), (signal.SIGKILL, in_teardown)]
+# The other combinations are slow tests.
+ALWAYS_RUN = [(signal.SIGINT, at_boot)]
 
 
 @pytest.mark.parametrize(
@@ -67,6 +62,7 @@ def test_signal_leaves_nothing_behind(
     assert leftovers(run.lab) == {}, f"{run.text()}\n{status.stdout}{status.stderr}"
 
 
+@pytest.mark.nightly
 def test_ctrl_c_lets_make_drill_take_its_lab_down(product: Product) -> None:
     """The terminal interrupts make, tox and pytest at once, and the outer ones must wait for the teardown."""
     run = product.make_drill("full-flow")
@@ -92,6 +88,7 @@ def test_signal_during_a_machine_exchange_leaves_nothing(product: Product, signu
     assert leftovers(run.lab) == {}, f"{run.text()}\n{status.stdout}{status.stderr}"
 
 
+@pytest.mark.nightly
 def test_a_killed_worker_leaves_nothing(product: Product) -> None:
     """With -n, the controller removes a killed worker's lab before it exits."""
     run = product.drill(QUICK_SCENARIOS, "-n", "1", "--max-worker-restart=0")
@@ -105,7 +102,8 @@ def test_a_killed_worker_leaves_nothing(product: Product) -> None:
 
 
 @pytest.mark.usefixtures("whole_checkout")
-@pytest.mark.parametrize("signum", signals_nightly_except(signal.SIGKILL))
+@pytest.mark.parametrize("signum", SIGNALS, ids=lambda signum: signum.name)
+@pytest.mark.nightly
 def test_killed_up_command_leaves_nothing(product: Product, signum: signal.Signals) -> None:
     """`up` keeps its lab only once the lab has finished booting."""
     run = product.up()
@@ -127,7 +125,8 @@ def shared_memory_file() -> Iterator[Path]:
 
 @pytest.mark.usefixtures("whole_checkout")
 @pytest.mark.skipif(PROVIDER != "docker", reason="what is killed here is the build of a container image")
-@pytest.mark.parametrize("signum", signals_nightly_except(signal.SIGTERM))
+@pytest.mark.parametrize("signum", SIGNALS, ids=lambda signum: signum.name)
+@pytest.mark.nightly
 def test_a_build_that_was_killed_leaves_nothing(
     product: Product, shared_memory_file: Path, signum: signal.Signals
 ) -> None:

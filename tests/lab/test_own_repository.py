@@ -42,9 +42,10 @@ def docker_objects_under(directory: Path) -> list[str]:
 @pytest.mark.skipif(PROVIDER != "docker", reason="the boxes of virtual machines are kept per directory")
 @pytest.mark.parametrize(
     ("arguments", "worker_count"),
-    [pytest.param((), 0, marks=pytest.mark.nightly), (("-n", "2"), 2)],
+    [((), 0), (("-n", "2"), 2)],
     ids=["serial", "two workers"],
 )
+@pytest.mark.nightly
 def test_team_scenarios_run_and_leave_only_results(
     team_repository: Repository, arguments: tuple[str, ...], worker_count: int, tmp_path: Path
 ) -> None:

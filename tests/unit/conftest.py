@@ -53,7 +53,6 @@ _SLOW_MODULES = (
     "cli/results/*",
     # Reports of many runs, and the tools that collect those runs.
     "bench/*",
-    "campaign/*",
     "nightly/*",
     "reports/claims/*",
     "reports/export/*",

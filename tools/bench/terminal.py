@@ -1,14 +1,15 @@
-"""Run a checkout's `swarmdrill certify` on a pseudo-terminal, as a user does."""
+"""Run `swarmdrill certify` on a pseudo-terminal, as a user does."""
 
 import os
 import pty
 import select
 import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from bench.sides import Checkout, checkout_environment
+from bench.timing import ROOT
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import quoted
 
@@ -50,15 +51,13 @@ class Terminal:
 
 
 @contextmanager
-def certify(checkout: Checkout, project: Path, *options: str) -> Iterator[Terminal]:
+def certify(project: Path, *options: str) -> Iterator[Terminal]:
     """Start the drill in `project`. After the block, end it and wait until it has removed its lab."""
-    command = [str(checkout.python), "-I", "-m", "swarmdrill", "certify", str(project / "drill.yaml")]
+    command = [sys.executable, "-I", "-m", "swarmdrill", "certify", str(project / "drill.yaml")]
     command += ["--lang=en", f"--reports-dir={project / 'reports'}", *options]
-    environment = checkout_environment(checkout.root) | {"TERM": "dumb"}
+    environment = os.environ | {"TERM": "dumb"}
     ours, theirs = pty.openpty()
-    with subprocess.Popen(
-        command, cwd=checkout.root, env=environment, stdin=theirs, stdout=theirs, stderr=theirs
-    ) as process:
+    with subprocess.Popen(command, cwd=ROOT, env=environment, stdin=theirs, stdout=theirs, stderr=theirs) as process:
         os.close(theirs)
         terminal = Terminal(ours, process)
         try:

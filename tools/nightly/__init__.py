@@ -1,1 +1,5 @@
-"""`make nightly`: the checks that take too long for `.ci/run`."""
+"""The slow tests' cases, selection and stored results. pytest runs them from tests/lab."""
+
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]

@@ -4,23 +4,17 @@ import json
 from collections import defaultdict
 from statistics import median
 
-from nightly.record import ROOT
 from nightly.upgrades import plans, record
 from swarmdrill._internal.commands.upgrade.outcome import Decision
 from swarmdrill._internal.reports.fleet.job_durations import JOB_DURATIONS_FILE
 
+# From one run of examples/procedures/document on two cores: 139 s with one disaster, and 272 s with three at once.
+_CERTIFY = {"first lab": 139, "further lab": 67}
+
 
 def as_json() -> str:
     """Return the content of the package's `job_durations.json`."""
-    return json.dumps({"certify": _certify(), "upgrade": _upgrade()}, indent=1) + "\n"
-
-
-def _certify() -> dict[str, int]:
-    """Fit a line through the two benchmarked sizes: one disaster, and three in parallel."""
-    measured = json.loads((ROOT / "docs" / "measured" / "procedures.json").read_bytes())
-    seconds = measured["seconds"][measured["sides"][-1]]
-    one, three = median(seconds["certify"]), median(seconds["certify, three"])
-    return {"first lab": round(one), "further lab": round((three - one) / 2)}
+    return json.dumps({"certify": _CERTIFY, "upgrade": _upgrade()}, indent=1) + "\n"
 
 
 def _upgrade() -> dict[str, int]:

@@ -15,7 +15,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from nightly.record import ROOT
+from nightly import ROOT
 from swarmdrill._internal.base.events import ScenarioStarted
 from swarmdrill._internal.reports.results.claims import all_claims
 from swarmdrill._internal.reports.results.names import scenario_id_of
@@ -86,7 +86,7 @@ def main() -> int:
         chosen = options.scenario or ids
         missing = {case for case in replays if scenario_id_of(case) in chosen}
         shutil.rmtree(REPORTS, ignore_errors=True)  # an earlier run's events must not pass for this one's
-        drill = ["drill", "--record-states", f"--reports-dir={REPORTS}", *(f"--scenario={each}" for each in chosen)]
+        drill = ["scenarios", "--record-states", f"--reports-dir={REPORTS}", *(f"--scenario={each}" for each in chosen)]
         subprocess.run([sys.executable, "-m", "swarmdrill", *drill], check=False)
     for records in scenarios(options.reports or REPORTS):
         case = records[0]["name"]

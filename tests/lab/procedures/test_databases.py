@@ -7,22 +7,23 @@ from dataclasses import replace
 
 import pytest
 
-from nightly.databases.__main__ import build_images
 from nightly.databases.cases import cases
-from nightly.sabotage.__main__ import drill
+from nightly.sabotage.running import drill
 from product.checkout import PROVIDER
-from product.database_images import require
+from product.database_cases import assert_expected_verdict
+from product.database_images import SCRIPTS, require
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
 QUICK_CASES = ("own-sequence-reset", "rows-and-uploads")
 
 
 @pytest.mark.parametrize("name", QUICK_CASES)
-def test_small_drill_gets_its_verdict(name):
+def test_small_drill_gets_its_verdict(name, saves_recordings):
     require("build")
-    assert not drill(cases()[name]).problem
+    assert_expected_verdict(name, saves_recordings)
 
 
+@pytest.mark.nightly
 def test_a_database_on_an_nfs_volume_is_restored_on_a_share():
     require("build")
     local = cases()["own-sequence"]
@@ -38,6 +39,7 @@ def test_a_database_on_an_nfs_volume_is_restored_on_a_share():
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", [name for name, case in cases().items() if name not in QUICK_CASES and not case.needs])
-def test_database_case_gets_its_verdict(name):
-    build_images()
-    assert not drill(cases()[name]).problem
+def test_database_case_gets_its_verdict(name, saves_recordings):
+    for script in (*SCRIPTS, "build-servers"):
+        require(script)
+    assert_expected_verdict(name, saves_recordings)

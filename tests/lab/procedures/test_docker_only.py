@@ -2,7 +2,7 @@
 
 import pytest
 
-from nightly.docker_only.__main__ import run_steps, start_machine
+from nightly.docker_only.machine import run_steps, start_machine
 from product.checkout import PROVIDER
 
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="the image runs container nodes")]

@@ -11,6 +11,7 @@ from product.checkout import PROVIDER
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
 
 
+@pytest.mark.nightly
 def test_the_steps_find_snapshots_and_an_earlier_task(product):
     reports = product.tmp_path / "reports"
     drill = Path(__file__).with_name("history") / "drill.yaml"

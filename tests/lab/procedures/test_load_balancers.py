@@ -5,17 +5,17 @@ import json
 import pytest
 
 from nightly.databases.cases import cases
-from nightly.sabotage.__main__ import drill
 from product.checkout import PROVIDER
+from product.database_cases import assert_expected_verdict
 from product.database_images import require
 
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "libvirt", reason="needs virtual machines")]
 
 
 @pytest.mark.parametrize("name", [name for name, case in cases().items() if case.needs])
-def test_drill_gets_its_verdict(name):
+def test_drill_gets_its_verdict(name, saves_recordings):
     require("build")
-    assert not drill(cases()[name]).problem
+    assert_expected_verdict(name, saves_recordings)
 
 
 def test_ingress_that_is_dead_while_versions_are_mixed_is_a_no_go(product):

@@ -55,6 +55,7 @@ def run(product, *arguments, status):
     return reports
 
 
+@pytest.mark.nightly
 def test_backup_that_hides_a_write_error_fails_the_fault_drill(product):
     drill = cold_backup_drill()
     drill["backup"][1]["run"] += " || true"
@@ -74,6 +75,7 @@ def test_verify_drill_restores_a_volume_and_queries_it(product):
     assert product.swarmdrill("verify-certificate", str(reports / "verification.dsse.json")).returncode == 0
 
 
+@pytest.mark.nightly
 def test_upgrade_that_loses_a_config_is_a_no_go(product):
     hook = "/etc/apt/apt.conf.d/planted"
     prepare = [

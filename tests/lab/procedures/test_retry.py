@@ -109,6 +109,7 @@ def paused_drill(directory):
             os.close(ours)
 
 
+@pytest.mark.nightly
 def test_retries_start_clean_and_change_neither_certificate_nor_exit_code(tmp_path):
     files = {"compose.yaml": COMPOSE, "drill.yaml": DRILL, "backup.sh": BACKUP, "restore.sh": MESSY_RESTORE}
     for name, text in files.items():

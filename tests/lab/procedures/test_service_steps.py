@@ -19,6 +19,7 @@ def certify(product, case):
     return json.loads((reports / "certificate.json").read_bytes())
 
 
+@pytest.mark.nightly
 def test_backup_service_with_a_slow_health_check_restores(product):
     certificate = certify(product, "backup-service")
     assert (certificate["reasons"], certificate["unproven"]) == ([], [])
@@ -38,6 +39,7 @@ def test_steps_run_in_global_services_jobs_and_images_without_a_shell(product):
     assert failures == {("start broken", 7), ("sleep 777", None)}
 
 
+@pytest.mark.nightly
 def test_traffic_runs_during_each_backup_and_has_ended_at_each_restore(product):
     """The drill's own steps check that, and their `user` and `stdin_file`."""
     certificate = certify(product, "traffic")

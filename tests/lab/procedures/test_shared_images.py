@@ -64,6 +64,7 @@ def host_image():
     subprocess.run(["docker", "rmi", name], check=True)
 
 
+@pytest.mark.nightly
 def test_copied_images_are_intact_and_a_lost_registry_still_takes_its_images(product, host_image):
     write_layered_image(product.tmp_path / "layered.tar")
     publish = f"docker tag nginx {HOSTED_IMAGE} && docker push {HOSTED_IMAGE} && docker rmi {HOSTED_IMAGE}"

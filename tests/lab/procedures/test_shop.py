@@ -1,13 +1,12 @@
 """The example shop's backup procedure passes on a lab, and each deliberate mistake in it is reported with its reason.
 
-`python -m nightly.shop` runs these cases too. `drill` runs a case on a lab. Its `problem` says how the result differs
-from the expected one, and is empty on a match.
+`drill` runs a case on a lab. Its `problem` says how the result differs from the expected one, and is empty on a match.
 """
 
 import pytest
 
-from nightly.sabotage.__main__ import drill
-from nightly.shop.__main__ import build_images, cases
+from nightly.sabotage.running import drill
+from nightly.shop.cases import build_images, cases
 from product.checkout import PROVIDER
 
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]

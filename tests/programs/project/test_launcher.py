@@ -1,4 +1,4 @@
-"""The launcher's calls to a fake Docker. `python -m nightly.docker_only` runs it on a real one."""
+"""The launcher's calls to a fake Docker. The lab test test_docker_only.py runs it on a real one."""
 
 import csv
 import os

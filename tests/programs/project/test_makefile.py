@@ -18,10 +18,10 @@ from swarmdrill._internal.base.settings import OPTIONS
 # The call that most targets make first.
 SETUP_CALL = "python -m swarmdrill._internal.host.setup"
 TEST_SUITES = "lint,types,unit,core"
-INTEGRATION_SUITES = "images,site,slow,sessions,package,programs,lab,judge,chosen"
+INTEGRATION_SUITES = "images,site,slow,sessions,package,programs,lab,judge"
 HOST_SUITES = "images,site,slow,sessions,package,programs"
 # The tox environments of each stage of .ci/run.
-STAGES = [TEST_SUITES, HOST_SUITES, "images,lab", "images,judge,chosen", "fresh"]
+STAGES = [TEST_SUITES, HOST_SUITES, "images,lab", "images,judge", "fresh"]
 # The fake tools append a line to the file $CALLS, and fail if their command is in the comma-separated list $FAIL.
 # A setting is a make variable such as N=2 (the number of clusters), which the Makefile exports as SWARMDRILL_N=2.
 # The fake tox logs "tox ENVIRONMENTS ARGUMENTS SETTINGS". Without arguments, two spaces precede the settings.
@@ -89,8 +89,19 @@ def run(checkout: Path, *command: str, **variables: str) -> Result:
 def test_make_alone_lists_every_target(checkout: Path) -> None:
     status, calls, output = run(checkout, "make")
     assert (status, calls) == (0, [])
-    targets = {line.split()[0] for line in output.splitlines()[1:]}
-    assert {"help", "setup", "drill", "drill-vm", "test", "scenarios", "report", "claims", "clean", "lock"} <= targets
+    users, maintainers = (set(re.findall(r"^  (\S+)", part, re.M)) for part in output.split("To maintain"))
+    assert users == {"help", "setup", "quickstart", "scenarios", "scenarios-vm", "report", "claims", "clean"}
+    assert {"test", "nightly", "messages", "lock"} <= maintainers
+    assert not maintainers & {*users, "drill", "drill-vm", "catalogue"}
+
+
+@pytest.mark.parametrize(
+    ("old", "new"), [("drill", "scenarios"), ("drill-vm", "scenarios-vm"), ("catalogue", "messages")]
+)
+def test_earlier_name_of_a_target_does_the_same(checkout: Path, old: str, new: str) -> None:
+    status, calls, _ = run(checkout, "make", old, "ARGS=-v")
+    assert (status, len(calls)) == (0, 2)
+    assert run(checkout, "make", new, "ARGS=-v").calls == calls * 2
 
 
 def test_a_drill_sets_up_and_runs_the_scenarios(checkout: Path) -> None:
@@ -102,15 +113,15 @@ def test_a_drill_sets_up_and_runs_the_scenarios(checkout: Path) -> None:
 
 def test_plain_quickstart_builds_the_node_image_during_setup(checkout: Path) -> None:
     calls = run(checkout, "make", "quickstart").calls
-    assert calls == ["python -m swarmdrill._internal.cli.host.quick_setup", "swarmdrill drill --quick"]
+    assert calls == ["python -m swarmdrill._internal.cli.host.quick_setup", "swarmdrill scenarios --quick"]
 
 
 def test_quickstart_sets_up_and_runs_the_quick_drill(checkout: Path) -> None:
-    calls = [SETUP_CALL, "swarmdrill drill --quick -v"]
+    calls = [SETUP_CALL, "swarmdrill scenarios --quick -v"]
     result = run(checkout, "make", "quickstart", "ARGS=-v")
     assert result.status == 0
     assert result.calls == calls
-    assert run(checkout, "make", "quickstart", FAIL="drill").status != 0
+    assert run(checkout, "make", "quickstart", FAIL="scenarios").status != 0
 
 
 @pytest.mark.parametrize(
@@ -123,7 +134,7 @@ def test_quickstart_sets_up_and_runs_the_quick_drill(checkout: Path) -> None:
 )
 def test_quickstart_falls_back_to_the_container_and_says_why(checkout: Path, variables: dict, reason: str) -> None:
     status, calls, output = run(checkout, "make", "quickstart", "ARGS=-k 'a b'", **variables)
-    assert (status, calls) == (0, ["launcher --exec", SETUP_CALL, "swarmdrill drill --quick -k a b"])
+    assert (status, calls) == (0, ["launcher --exec", SETUP_CALL, "swarmdrill scenarios --quick -k a b"])
     assert output.startswith(f"{reason}\nRunning `make quickstart` in a privileged container")
 
 
@@ -158,9 +169,9 @@ def test_claims_target_calls_tox(checkout: Path) -> None:
     assert calls == [SETUP_CALL, "tox claims -- --docs"]
 
 
-def test_make_bench_passes_the_base_commit_and_the_number_of_rounds(checkout: Path) -> None:
-    _setup_call, tox_call = run(checkout, "make", "bench", "BASE=decbe5f", "N=9", "ARGS=--docs").calls
-    assert tox_call.startswith("tox bench -- --base=decbe5f --rounds=9 --docs")
+def test_make_bench_passes_the_number_of_rounds(checkout: Path) -> None:
+    _setup_call, tox_call = run(checkout, "make", "bench", "N=9", "ARGS=--docs").calls
+    assert tox_call.startswith("tox bench -- --rounds=9 --docs")
 
 
 def test_make_bench_passes_no_arguments_by_default(checkout: Path) -> None:
@@ -250,11 +261,8 @@ def test_make_test_repeats_the_conclusions_of_this_run_only(checkout: Path) -> N
     assert "A new answer." in run(checkout, "make", "test").output
 
 
-def test_only_judge_and_chosen_run_beside_another_suite_with_labs() -> None:
-    """The tox environments `lab`, `judge` and `chosen` boot labs. `lab` runs alone, and then the other two together.
-
-    Any other overlap would boot too many labs, or starve them of processor time.
-    """
+def test_suites_with_labs_run_alone() -> None:
+    """Any overlap would boot too many labs, or starve them of processor time."""
     tox = configparser.ConfigParser(interpolation=None)
     tox.read(ROOT / "tox.ini", encoding="utf-8")
 
@@ -262,9 +270,9 @@ def test_only_judge_and_chosen_run_beside_another_suite_with_labs() -> None:
         direct = re.findall(r"\w+", tox[f"testenv:{suite}"].get("depends", ""))
         return set(direct).union(*map(predecessors, direct))
 
-    before_labs = set(f"lint,types,unit,{INTEGRATION_SUITES}".split(",")) - {"lab", "judge", "chosen"}
+    before_labs = set(f"lint,types,unit,{INTEGRATION_SUITES}".split(",")) - {"lab", "judge"}
     assert predecessors("lab") == before_labs
-    assert predecessors("judge") == predecessors("chosen") == before_labs | {"lab"}
+    assert predecessors("judge") == before_labs | {"lab"}
 
 
 def test_make_clean_leaves_state_directory_removal_to_swarmdrill(checkout: Path) -> None:

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 import pytest
 
-from nightly.sabotage.__main__ import FIXTURES
+from nightly.sabotage.running import FIXTURES
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, worst_rows
 from swarmdrill._internal.judge.recording import read_recordings
 

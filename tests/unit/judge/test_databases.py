@@ -13,8 +13,7 @@ from dataclasses import replace
 
 import pytest
 
-from nightly.databases.__main__ import RECORDINGS
-from nightly.databases.cases import cases
+from nightly.databases.cases import RECORDINGS, cases
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
 from swarmdrill._internal.judge.data_warnings import find_data_warnings

@@ -3,7 +3,7 @@
 import gzip
 from dataclasses import replace
 
-from nightly.databases.__main__ import RECORDINGS
+from nightly.databases.cases import RECORDINGS
 from swarmdrill._internal.judge.network_paths import compare_paths, list_working_load_balancers
 from swarmdrill._internal.judge.observation import Baseline, NetworkPath, Observation
 from swarmdrill._internal.judge.reasons import Reason

@@ -5,8 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from nightly.databases.__main__ import RECORDINGS
-from nightly.databases.cases import cases
+from nightly.databases.cases import RECORDINGS, cases
 from swarmdrill._internal.commands.certify.advice.files import advise_on_files
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data_warnings import find_data_warnings

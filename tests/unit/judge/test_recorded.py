@@ -1,6 +1,6 @@
 """Test a drill's checks and its wait for recovery by replaying observations from real labs.
 
-`python -m nightly.sabotage --fixtures` records one drill for each case, which is a planted fault or a healthy control.
+`pytest tests/lab --save-recordings` records one drill for each case, which is a planted fault or a healthy control.
 A recording has a checkpoint after each backup and after the restore: an observation of the swarm, and the baseline that
 it is compared with. `baseline.seen` is the observation from before the first backup.
 
@@ -17,8 +17,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from nightly.sabotage.__main__ import FIXTURES, STEP_RESULTS
 from nightly.sabotage.cases import cases
+from nightly.sabotage.running import FIXTURES, STEP_RESULTS
 from swarmdrill._internal.base.messages import NO_MESSAGE, quoted
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.commands.certify.advice.diagnosis import add_advice

@@ -4,7 +4,7 @@ import gzip
 
 import pytest
 
-from nightly.databases.__main__ import RECORDINGS
+from nightly.databases.cases import RECORDINGS
 from swarmdrill._internal.judge.database_results import summarize_databases
 from swarmdrill._internal.judge.recording import read_recordings
 

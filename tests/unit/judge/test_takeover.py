@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from nightly.databases.__main__ import RECORDINGS
+from nightly.databases.cases import RECORDINGS
 from swarmdrill._internal.judge.checks import assess
 from swarmdrill._internal.judge.data_model import QueryResult
 from swarmdrill._internal.judge.recording import read_recordings

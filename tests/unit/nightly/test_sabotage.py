@@ -239,7 +239,7 @@ def test_costs_share_a_table_only_if_their_labs_have_the_same_size() -> None:
 
 
 def test_page_matches_the_stored_records() -> None:
-    assert record.is_up_to_date(), "run: python -m nightly.sabotage --docs"
+    assert record.is_up_to_date(), "run: make pages"
 
 
 def test_drills_under_earlier_rules_give_no_rates(monkeypatch):

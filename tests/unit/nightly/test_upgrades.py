@@ -15,11 +15,7 @@ from xml.etree import ElementTree
 import pytest
 
 from fakes.drilled.upgrades import VERSIONS, decide_outcome, step, successful_upgrade
-from fresh import junit
-from nightly import runner
-from nightly.record import Counts
 from nightly.upgrades import page, plans, record
-from nightly.upgrades.__main__ import as_junit_case, missing_drills
 from nightly.upgrades.plans import PlannedPair, Variant
 from nightly.upgrades.record import DrilledPair
 from nightly.upgrades.reported_bugs import REPORTED_BUGS, find_reproduced
@@ -207,21 +203,9 @@ def test_picture_has_a_symbol_for_every_stored_outcome(stored_records: Any) -> N
     assert "".join(symbols) == "✓" + "✓✗?" + "✓✗?", "the drill from 20.10.24, the three from 26.1.5, and the legend"
 
 
-def test_only_drills_without_a_decision_are_repeated() -> None:
-    planned = PlannedPair("26.1.5", "28.5.2", Variant.LEADER_LAST)
+def test_drill_without_an_outcome_is_undecided() -> None:
     records = [make_record(OUTCOME_BY_BUG["moby#35941"]), make_record("the lab broke")]
     assert [each.verdict for each in records] == [Decision.NO_GO, Decision.UNKNOWN]
-    # The NO-GO counts as one finished drill of this pair, and the UNKNOWN does not count.
-    assert missing_drills([planned], records) == []
-    assert missing_drills([planned, planned], records) == [planned]
-
-
-def test_nightly_fails_on_an_undecided_drill_but_not_on_a_no_go(tmp_path: Path) -> None:
-    """A NO-GO is a valid result about Docker, so it passes like the GO. Only the drill with a broken lab fails."""
-    records = [make_record(upgrade_outcome()), make_record(OUTCOME_BY_BUG["moby#35941"]), make_record("the lab broke")]
-    junit.write(tmp_path / "upgrades.xml", [*map(as_junit_case, records)])
-    cases = runner.read_cases(tmp_path / "upgrades.xml")
-    assert Counts.of(map(runner.outcome_of, cases)) == Counts(passed=2, failed=1, skipped=0)
 
 
 def test_three_trials_cover_every_order_of_every_pair() -> None:
@@ -240,4 +224,4 @@ def test_bug_drills_cover_the_other_variants_and_have_prepare_steps(tmp_path: Pa
 
 
 def test_picture_matches_the_stored_records() -> None:
-    assert page.is_up_to_date(), "run: python -m nightly.upgrades --docs"
+    assert page.is_up_to_date(), "run: make pages"

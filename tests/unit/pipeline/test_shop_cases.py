@@ -2,7 +2,7 @@
 
 import pytest
 
-from nightly.shop.__main__ import cases
+from nightly.shop.cases import cases
 from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 

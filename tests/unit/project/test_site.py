@@ -16,10 +16,10 @@ import re
 from pathlib import Path
 from types import ModuleType
 
-from campaign.tables import OLDER as OUTDATED_HEADING, TODAY as CURRENT_HEADING
 from fakes import ROOT
 from fakes.lint import parse
 from fakes.stored_runs import make_run, record
+from nightly.tables import OLDER as OUTDATED_HEADING, TODAY as CURRENT_HEADING
 from swarmdrill._internal.base.statistics import Trial
 from swarmdrill._internal.reports.results import store
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry

@@ -1,4 +1,4 @@
-"""The example scenarios work in a project of the user's own. The nightly profile runs them on a lab."""
+"""The example scenarios work in a project of the user's own. `make nightly` runs them on a lab."""
 
 import shutil
 import subprocess

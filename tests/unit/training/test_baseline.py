@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from nightly.sabotage.__main__ import FIXTURES
+from nightly.sabotage.running import FIXTURES
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.judge.recording import read_recordings

@@ -1,1 +1,1 @@
-"""Standalone benchmarks of HEAD: one module for each entry of `page.PARTS`."""
+"""The benchmarks. Each module's `measure` runs one round in a scratch directory, and raises if a drill goes wrong."""

@@ -1,16 +1,13 @@
-"""A passing `certify` against a script that runs the same procedure without checks: `make bench ARGS=--overhead`."""
+"""Time a passing `certify` against a script that runs the same procedure without checks."""
 
 import os
 import subprocess
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
-from bench.parts.procedures import collect_values, time_command
-from bench.sides import HERE, ROOT
-from bench.today import Seconds, Subject, timed
+from bench.timing import HERE, ROOT, Values, time_command, timed
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import quoted
 from swarmdrill._internal.lab.machines.lab import Lab, default_lab
@@ -19,34 +16,26 @@ PROCEDURE = HERE / "cold_backup"
 _STAT = Path("/proc/stat")
 
 
-def measure(rounds: int) -> Mapping[str, list[float]]:
-    """Return the wall time and processor time of each round, by figure. Raises LabBroken unless every run passes."""
-    prepare()
-    with TemporaryDirectory() as reports:
-        runs: list[Callable[[], Seconds]] = [partial(measure_certify, Path(reports)), measure_script]
-        return collect_values(run() for number in range(rounds) for run in runs[:: -1 if number % 2 else 1])
-
-
-def prepare() -> None:
-    """Build the node image. Raises UsageProblem if the default lab exists."""
+def measure(scratch: Path, round_number: int) -> Values:
+    """Return the wall time and processor time of both, whose order alternates."""
     if default_lab().plan_file.exists():
         raise UsageProblem(quoted("the script boots and removes the default lab: run `swarmdrill down` first"))
-    Subject().prepare()
-    # An installed package has its bytecode. Without it, both sides would compile their modules in every run.
-    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+    if round_number % 2:
+        return measure_script() | measure_certify(scratch)
+    return measure_certify(scratch) | measure_script()
 
 
-def measure_certify(reports: Path) -> Seconds:
+def measure_certify(reports: Path) -> Values:
     """Return the wall time and processor time of `certify`."""
     return _measure_run("cold backup", partial(time_command, reports, "certify", str(PROCEDURE / "drill.yaml")))
 
 
-def measure_script() -> Seconds:
+def measure_script() -> Values:
     """Return the wall time and processor time of the bare script."""
     return _measure_run("cold backup, script", partial(_run_script, default_lab()))
 
 
-def _measure_run(name: str, run: Callable[[], object]) -> Seconds:
+def _measure_run(name: str, run: Callable[[], object]) -> Values:
     before = _STAT.read_text(encoding="ascii")
     seconds = timed(run)
     ticks = busy_ticks(_STAT.read_text(encoding="ascii")) - busy_ticks(before)

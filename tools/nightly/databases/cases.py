@@ -7,10 +7,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from nightly import ROOT
 from nightly.sabotage.cases import Case
 from swarmdrill._internal.lab.machines.capabilities import SERVICE_VIPS
 
 HERE = Path(__file__).parent
+RECORDINGS = ROOT / "tests" / "unit" / "judge" / "database_recordings"
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from unittest.mock import patch
 
 import yaml
 
-from nightly.shop.__main__ import SHOP, build_images
+from nightly.shop.cases import SHOP, build_images
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import quoted
 from swarmdrill._internal.cli.main import main

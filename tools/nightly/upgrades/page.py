@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from statistics import median
 
-from nightly.record import ROOT
+from nightly import ROOT
 from nightly.upgrades.plans import ORDERS
 from nightly.upgrades.record import DrilledPair, read_records
 from nightly.upgrades.reported_bugs import REPORTED_BUGS
@@ -112,3 +112,7 @@ def _spread(values: Iterable[float | None]) -> str:
     if len(known) < 2:
         return f"{known[0]:.1f} s" if known else "not measured"
     return f"{median(known):.1f} s ({min(known):.1f} to {max(known):.1f})"
+
+
+if __name__ == "__main__":
+    write(read_records())

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import yaml
 
-from nightly.record import ROOT
+from nightly import ROOT
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.host.tools import parse_version
 

@@ -8,7 +8,7 @@ from typing import Annotated
 from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from nightly.record import ROOT
+from nightly import ROOT
 from nightly.upgrades import reported_bugs
 from nightly.upgrades.plans import PlannedPair, Variant
 from swarmdrill._internal.base.serialization import IGNORE_UNKNOWN_FIELDS, Text

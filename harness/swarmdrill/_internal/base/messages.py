@@ -1,6 +1,6 @@
 """Create translatable messages, each of which has a key (the English template) and typed arguments.
 
-As in gettext, the key is the English sentence with named placeholders. It must be a literal, so that `make catalogue`
+As in gettext, the key is the English sentence with named placeholders. It must be a literal, so that `make messages`
 finds it in calls of `message`, `phase` and `step`. A translation is another template with the same placeholders, in
 any order. Never build a sentence from fragments: they cannot be translated separately.
 

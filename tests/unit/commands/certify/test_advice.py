@@ -7,8 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from nightly.databases.__main__ import RECORDINGS
-from nightly.databases.cases import cases
+from nightly.databases.cases import RECORDINGS, cases
 from nightly.faults.cases import load_cases
 from product.checkout import ROOT
 from swarmdrill._internal.commands.certify.advice.diagnosis import (

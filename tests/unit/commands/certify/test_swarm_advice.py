@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from nightly.sabotage.__main__ import FIXTURES
+from nightly.sabotage.running import FIXTURES
 from swarmdrill._internal.commands.certify.advice.diagnosis import add_advice
 from swarmdrill._internal.commands.certify.advice.mistakes import Evidence
 from swarmdrill._internal.commands.certify.advice.swarm_mistakes import ENGINE_ERRORS, SWARM_MISTAKES

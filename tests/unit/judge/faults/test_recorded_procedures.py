@@ -2,7 +2,7 @@
 
 A fault drill runs a backup procedure while a failure (a fault) is injected, such as a full destination. A violation is
 what a flawed procedure then does wrong, such as reporting a false success. Each case has a procedure, its expected
-violations and a recording from a real lab. `python -m nightly.faults --save NAME` renews a recording.
+violations and a recording from a real lab. `pytest tests/lab --case=NAME --save-recordings` renews one.
 """
 
 from dataclasses import replace

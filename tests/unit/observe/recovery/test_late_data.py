@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from nightly.databases.__main__ import RECORDINGS
+from nightly.databases.cases import RECORDINGS
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.judge.database_model import TableDifference

@@ -1,1 +1,0 @@
-"""`make campaign`: run the trials that the stored results are missing, and store every run."""
