@@ -54,6 +54,7 @@ GENERATED_EVIDENCE = {
 }
 # These explain words that the program prints.
 SEARCHABLE_EVIDENCE = ("evidence/method.md",)
+_DELETED_RUNS = "\n\nOutdated counts leave out superseded runs. [The caveats](measured/caveats.txt) include them.\n"
 _RELATIVE_LINK = re.compile(r"(?<!\\)\]\((?P<path>[\w./-]+)(?P<anchor>(?:#[^)\s]*)?)\)")
 
 
@@ -113,8 +114,8 @@ def _render_evidence() -> dict[str, str]:
     return {
         "limits.md": "\n".join([limits, "## Stored runs", "", *links]),
         "evidence/upgrade-matrix.md": upgrades_page.update_page(upgrades, upgrades_record.read_records()),
-        "claims.md": as_markdown(matrix, changes.read_claims_snapshot(store.DOCS)),
-        "track-record.md": track_record.as_markdown(matrix),
+        "claims.md": as_markdown(matrix, changes.read_claims_snapshot(store.DOCS)) + _DELETED_RUNS,
+        "track-record.md": track_record.as_markdown(matrix) + _DELETED_RUNS,
         "nightly.md": slow_tests.render_page(slow_tests.read_results()),
         "recovery-trials.md": runpy.run_path(str(SITE / "recovery_times.py"))["page"](matrix.ledger),
         "run-times.md": runpy.run_path(str(SITE / "catalogue_runs.py"))["page"](),
