@@ -119,7 +119,7 @@ PHASES: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
         )
     },
 )
-# Nightly: after the printed command, the same shell can finish the setup without root.
+# A slow test: after the printed command, the same shell can finish the setup without root.
 PRINTED_COMMAND = (
     f"""printed=$(make setup 2>&1 | grep '^  sudo ') && {AUTHENTICATE} && eval "$printed" && """
     "sudo --remove-timestamp && make setup && docker ps && .swarmdrill/allure/node_modules/.bin/allure --version"
@@ -127,10 +127,10 @@ PRINTED_COMMAND = (
 NO_TERMINAL: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
     {USER: (Step(USER, "the printed command is complete", PRINTED_COMMAND, 600 * HOST_TIMEOUT_SCALE),)},
 )
-# Nightly: the suites that could depend on a program that only a developer's machine has.
+# A slow test: the suites that could depend on a program that only a developer's machine has.
 PROGRAMS: tuple[Mapping[Account, tuple[Step, ...]], ...] = ({ROOT: (ROOT_SETUP, ROOT_CHECKS, ROOT_PROGRAMS)},)
 
-# Also nightly: the README's commands for installing without a checkout, run in an empty directory.
+# A slow test: the README's commands for installing without a checkout, run in an empty directory.
 ACTIVATE = '. "$HOME/swarmdrill/bin/activate" && cd "$HOME/Übung 2"'
 INSTALL = (
     "apt-get update --quiet && apt-get install --yes --quiet git python3-venv && "
