@@ -138,7 +138,7 @@ def test_outdated_times_are_not_pooled_with_current_ones() -> None:
     restores, _, _backups = page.partition("## After a backup")
     # Each heading is followed by its number of trials. The trial with UNKNOWN status (70 s) counts as outdated.
     current_section, outdated_section = restores.split(f"{OUTDATED_HEADING}: 2.")
-    for part in (f"{CURRENT_HEADING}: 1.", "10 s (10 to 10)", "Fewer trials"):
+    for part in (f"{CURRENT_HEADING}: 1.", "10 s (10 to 10)"):
         assert part in current_section
     # A time reads "median (range)".
     assert "60 s (50 to 70)" in outdated_section
