@@ -40,6 +40,8 @@ def test_a_database_on_an_nfs_volume_is_restored_on_a_share():
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", [name for name, case in cases().items() if name not in QUICK_CASES and not case.needs])
 def test_database_case_gets_its_verdict(name, saves_recordings):
-    for script in (*SCRIPTS, "build-servers"):
+    for script in SCRIPTS:
         require(script)
+    if cases()[name].of.startswith("servers-"):
+        require("build-servers")
     assert_expected_verdict(name, saves_recordings)
