@@ -21,9 +21,9 @@ def booted_node(provider: str, engine: str = "") -> Iterator[Machine]:
 
 
 @contextmanager
-def booted_cluster(provider: str, engine: str = "") -> Iterator[Cluster]:
-    """Yield a cluster of one such node. It is removed on exit."""
-    options = {"provider": provider, "managers": "1", **({"engine": engine} if engine else {})}
+def booted_cluster(provider: str, engine: str = "", workers: int = 0) -> Iterator[Cluster]:
+    """Yield a cluster of one such node, and any workers. It is removed on exit."""
+    options = {"provider": provider, "managers": "1", "workers": str(workers), **({"engine": engine} if engine else {})}
     settings = Settings.read(options, lambda _: None)
     lab = Lab(labs_dir() / f"node-{os.getpid()}")
     with lab.lock():

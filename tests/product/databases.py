@@ -199,7 +199,7 @@ def databases():
 
     def start(engine, *command, options=(), image="", **variables):
         options = [*options, *(f"--env={name}={value}" for name, value in variables.items())]
-        if engine == "sqlite":
+        if engine == "sqlite" and not any(each.endswith(",dst=/data") for each in options):
             options.append("--volume=/data")
         image = image or f"cases/{IMAGES[engine]}:1"
         containers.append(

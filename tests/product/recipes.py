@@ -1,22 +1,23 @@
-"""Paste the blocks of docs/recipes.md into an interactive shell, as an operator does."""
+"""Run the script and read the commands of docs/recipes.md."""
 
 import hashlib
+import os
 import re
-import shlex
 import subprocess
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 from product.checkout import ROOT
 from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines, is_harmless
 
+SCRIPT = ROOT / "examples" / "recipes" / "service-data.sh"
 PAGE = (ROOT / "docs" / "recipes.md").read_text(encoding="utf-8")
-BLOCKS = {each.partition("\n")[0]: re.findall("(?s)```bash\n(.*?)```", each) for each in PAGE.split("\n## ")}
-PREPARATION = "".join(BLOCKS["Prepare the shell"])
+BLOCKS = {each.partition("\n")[0]: re.findall("(?s)```sh\n(.*?)```", each) for each in PAGE.split("\n## ")}
 
 
 @dataclass
-class Pasted:
+class Run:
     status: int
     output: str
 
@@ -31,30 +32,23 @@ class Pasted:
 
     @property
     def kept(self) -> Path:
-        """Return the directory that the block printed last."""
+        """Return the newest directory that the script offers to go back to."""
         self.assert_succeeded()
-        return Path(re.findall("'(/.*?)'", self.output)[-1])
+        return Path(re.findall(r"\.sh go-back \S+ (.*)", self.output)[-1].replace("\\", ""))
 
 
-def paste(block: str, preparation: str = PREPARATION, **values: object) -> Pasted:
-    """Paste the preparation, the values and the block. The shell must survive them, and a later failure too."""
-    assignments = "".join(
-        f"{name}=({shlex.join(value)})\n" if isinstance(value, tuple) else f"{name}={shlex.quote(str(value))}\n"
-        for name, value in values.items()
-    )
-    output = subprocess.run(
-        ["env", "PS1=", "PS2=", "HISTFILE=", "LC_ALL=C", "bash", "--norc", "--noediting", "-i"],
-        input=f'{preparation}{assignments}{block}status=$?\nfalse\necho "the block returned $status"\n',
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        errors="replace",
-        start_new_session=True,
-        timeout=600,
-    ).stdout
-    output = re.sub("bash: (cannot set terminal|no job control).*\n", "", output)
-    status = re.search(r"the block returned (\d+)", output)
-    assert status, f"the shell has ended: {output}"
-    return Pasted(int(status[1]), output)
+def run_script(state: Path, *words: object, stop: Callable[[], object] | None = None) -> Run:
+    """Run the script as on a worker. When it asks for the service to be stopped, call `stop`, or else interrupt it."""
+    environment = os.environ | {"SERVICE_DATA_STATE": str(state), "LC_ALL": "C"}
+    command, output = [SCRIPT, *map(str, words)], ""
+    with subprocess.Popen(
+        command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace"
+    ) as process:
+        for line in process.stdout:
+            output += line
+            if line.startswith("Waiting for"):
+                (stop or process.terminate)()
+    return Run(process.returncode, output)
 
 
 def fingerprint(directory: Path) -> dict[Path, tuple[int, int, str]]:

@@ -1,22 +1,24 @@
-"""The commands in docs/recipes.md, exactly as printed, against real servers that hold newer data than the backup."""
+"""The script and commands of docs/recipes.md, against real servers that hold newer data than the backup.
+
+Labelled containers stand for a worker's tasks. test_recipes_in_a_swarm.py covers what Swarm itself does.
+"""
 
 import gzip
+import json
 import re
-import shutil
 import subprocess
 import uuid
 from collections.abc import Callable
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 
 import pytest
 
-from product.databases import CLIENTS, differences, docker
-from product.recipes import BLOCKS, PREPARATION, fingerprint, paste
+from product.databases import CLIENTS, databases, differences, docker
+from product.recipes import BLOCKS, fingerprint, run_script
 from swarmdrill._internal.commands.certify.advice.mistakes import MISTAKES, Evidence
 
 LABEL = "--label=com.docker.swarm.service.name="
-(GO_BACK,) = BLOCKS["Go back"]
 
 
 @dataclass(frozen=True)
@@ -94,6 +96,7 @@ SQLITE = Case(
     newer=f"{NO_CHECKPOINT}create table newer as select 1 as n;\n.shell touch /data/attachment",
     cut=lambda dump: -1,
     command=("sh", "-c", "trap exit TERM; sleep 900 & wait"),
+    options=("--sqlite=/data/app.db",),
     health_check="test -e /data/attachment",
 )
 FILES = replace(
@@ -103,6 +106,7 @@ FILES = replace(
     saved="echo a > photo; echo b > .hidden; chown 123:45 . .hidden; chmod 640 .hidden",
     newer="echo c > newer",
     cut=lambda archive: 3 * 512,
+    options=(),
     health_check="",
     dump_of_a_part="tar -c /data/photo",
 )
@@ -112,7 +116,6 @@ CASES = {
     "postgresql-named": replace(
         POSTGRESQL,
         variables={"POSTGRES_PASSWORD": "x", "POSTGRES_USER": "my-shop", "POSTGRES_DB": "shop"},
-        options=("--env", "POSTGRES_USER=my-shop"),
     ),
     "mariadb": replace(
         MYSQL,
@@ -159,28 +162,47 @@ def build_image(case):
     return image
 
 
-class Service:
-    """A container that is labelled as a service's task, and the values with which an operator restores it."""
+@contextmanager
+def volume_with(*options):
+    name = docker("volume", "create", *(f"--opt={each}" for each in options), f"recipe_{uuid.uuid4().hex}").strip()
+    try:
+        yield name
+    finally:
+        docker("volume", "rm", name)
 
-    def __init__(self, case, start, directory):
-        self.case, self.name, self.archive = case, f"app_{uuid.uuid4().hex}", directory / "last night.gz"
-        image = build_image(case)
-        self.server = start(case.engine, *case.command, image=image, options=[LABEL + self.name], **case.variables)
+
+def write_spec(directory, name, *mounts):
+    """Write a service's definition, and return the option that names it."""
+    spec = {"Name": name, "TaskTemplate": {"ContainerSpec": {"Image": "cases/tools:1", "Mounts": mounts}}}
+    (directory / "spec.json").write_text(json.dumps([{"Spec": spec}]))
+    return f"--spec={directory}/spec.json"
+
+
+@pytest.fixture
+def serve(build_images, tmp_path):
+    with ExitStack() as stack:
+
+        def serve(case, *options):
+            build_images(*case.build)
+            volume = stack.enter_context(volume_with())
+            return Service(case, volume, stack.enter_context(databases()), tmp_path, options)
+
+        yield serve
+
+
+class Service:
+    """A container that is labelled as a service's task, with a volume of the same name."""
+
+    def __init__(self, case, name, start, directory, options):
+        self.case, self.name, self.directory, self.archive = case, name, directory, directory / "last night.gz"
+        options = [LABEL + name, f"--mount=src={name},dst={case.target}", *options]
+        self.server = start(case.engine, *case.command, image=build_image(case), options=options, **case.variables)
         self.server.shell(case.client, case.saved + "\n")
         self.data = self.server.volume
-        self.backup, self.restore = BLOCKS[case.title]
-        self.values = {
-            "service": self.name,
-            "volume": self.data.parent.name,
-            "backup": self.archive,
-            "image": image,
-            "target": case.target,
-            "options": case.options,
-            "database": "app.db",
-        }
 
-    def paste(self, block, **values):
-        return paste(block, **self.values | values)
+    def run(self, action, path=None, *options, stop=None):
+        words = (action, self.name, path or self.archive, *self.case.options, *options)
+        return run_script(self.directory / "state", *words, stop=stop)
 
     def stop(self):
         docker("stop", "-t", "120", self.server.id)
@@ -191,13 +213,6 @@ class Service:
     def changes_since(self, before):
         now = self.read()
         return before.items() ^ now.items() if self.case is FILES else differences(before, now)
-
-    @contextmanager
-    def connected_client(self):
-        command = ["docker", "exec", "-i", self.server.id, "sh", "-c", self.case.client]
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True, bufsize=1) as run:
-            yield run.stdin
-        assert run.returncode == 0
 
     def list_bad_backups(self):
         """Return the content of each kind of bad backup; None for a missing file."""
@@ -224,132 +239,125 @@ class Service:
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[pytest.mark.nightly] if name == "mysql" else []) for name in CASES]
 )
-def test_restore_keeps_what_it_replaces(build_images, start, tmp_path, name):
+def test_restore_keeps_what_it_replaces(serve, tmp_path, name):
     case = CASES[name]
-    build_images(*case.build)
-    service = Service(case, start, tmp_path)
-    service.paste(service.backup).assert_succeeded()
+    service = serve(case)
+    service.run("save").assert_succeeded()
     saved, bad_backups = service.read(), service.list_bad_backups()
-
-    with service.connected_client() as client:
-        service.paste(service.restore).assert_refused("still runs")
-        service.paste(service.restore, service=f"{service.name}-typo").assert_refused("still uses")
-        print(case.newer, file=client)
+    service.server.shell(case.client, case.newer + "\n")
     assert service.changes_since(saved)
-    service.paste(service.backup).assert_refused("exists")
+    service.run("save").assert_refused("exists")
     newer = service.read()
 
-    service.stop()
-    old_data, whole_volume = fingerprint(service.data), fingerprint(service.data.parent)
-    for damage, content in bad_backups.items():
+    # The other cases differ from these only in the server's settings.
+    for damage, content in bad_backups.items() if "-" not in name else ():
         if content is not None:
             (tmp_path / damage).write_bytes(content)
-        result = service.paste(service.restore, backup=tmp_path / damage)
-        assert fingerprint(service.data.parent) == whole_volume, damage
+        result = service.run("restore", tmp_path / damage)
         result.assert_refused("no_such_column" if damage == "bad statement" else "")
+        assert "Waiting" not in result.output, damage
+        assert list(service.data.parent.iterdir()) == [service.data], damage
 
-    kept = service.paste(service.restore).kept
-    assert fingerprint(kept) == old_data
+    kept = service.run("restore", stop=service.stop).kept
     service.server.restart()
     service.server.shell(case.health_check)
     assert not service.changes_since(saved)
     if case is not FILES:
         service.server.read_healthy()
 
-    service.paste(GO_BACK, kept=kept).assert_refused("still runs")
     service.stop()
     restored = fingerprint(service.data)
-    assert fingerprint(service.paste(GO_BACK, kept=kept).kept) == restored
+    assert fingerprint(service.run("go-back", kept).kept) == restored
+    service.run("go-back", kept).assert_succeeded()
     service.server.restart()
     assert not service.changes_since(newer)
 
 
-def test_every_recipe_has_a_case():
-    titles = {title for title, blocks in BLOCKS.items() if any("    begin_restore\n" in each for each in blocks)}
-    assert titles == {case.title for case in CASES.values()}
-
-
-def test_block_without_its_preparation_changes_nothing(build_images, tmp_path):
-    (tmp_path / "dump.rdb").write_text("live")
-    before = fingerprint(tmp_path)
-    leftovers = dict.fromkeys(("new", "data", "volume", "kept", "target", "database"), tmp_path)
-    blocks = [each for section in BLOCKS.values() for each in section if each.startswith("(")]
-    assert len(blocks) > len(CASES)
-    for block in blocks:
-        paste(block, preparation="", **leftovers).assert_refused("command not found")
-        paste(block, preparation=f"{PREPARATION}unset service volume backup\n", new=tmp_path).assert_refused("unbound")
-    assert fingerprint(tmp_path) == before
-
-
-def test_backup_of_a_stopped_service_takes_no_similar_name(start, tmp_path):
-    service = Service(REDIS, start, tmp_path)
-    service.paste(service.backup, service=service.name[1:]).assert_refused("exactly one running task")
-    assert list(tmp_path.iterdir()) == []
-
-
-def test_postgresql_needs_the_settings_of_the_service(start, tmp_path):
-    service = Service(CASES["postgresql-named"], start, tmp_path)
-    service.archive.write_text(service.server.shell("pg_dumpall -U my-shop"))
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", ["postgresql", "mariadb", "redis", "mongodb", "sqlite", "files"])
+def test_plain_command_of_the_page_makes_a_backup_that_restores(serve, name):
+    service = serve(CASES[name])
+    (command,) = BLOCKS[service.case.title]
+    if name == "files":  # on the node
+        service.archive.write_bytes(subprocess.check_output(command, shell=True, cwd=service.data))
+    else:
+        service.archive.write_text(service.server.shell(command), errors="surrogateescape")
     saved = service.read()
-    service.stop()
-    service.paste(service.restore, options=()).assert_refused("POSTGRES_USER")
-    elsewhere = (*service.case.options, f"--env=PGDATA={service.case.target}/elsewhere")
-    service.paste(service.restore, options=elsewhere).assert_refused("PGDATA")
-
-    # As on a new machine: the volume is empty, and belongs to root.
-    shutil.rmtree(service.data)
-    service.data.mkdir()
-    service.paste(service.restore, target="/elsewhere").assert_refused("Correct target")
-    service.paste(service.restore).assert_succeeded()
+    service.server.shell(service.case.client, service.case.newer + "\n")
+    service.run("restore", stop=service.stop).assert_succeeded()
     service.server.restart()
     assert not service.changes_since(saved)
 
 
-@contextmanager
-def volume_with(*options):
-    name = docker("volume", "create", *(f"--opt={each}" for each in options)).strip()
-    try:
-        yield name
-    finally:
-        docker("volume", "rm", name)
+def test_similar_name_and_stopped_container_are_not_the_service(serve, tmp_path):
+    service = serve(FILES)
+    run_script(tmp_path, "save", service.name[1:], service.archive).assert_refused("No task")
+    service.stop()
+    service.run("save").assert_refused("--spec")
+    assert not service.archive.exists()
+
+
+def test_anonymous_volume_is_refused_only_with_files(serve):
+    service = serve(FILES, "--volume=/more")
+    service.run("save").assert_succeeded()
+    service.run("restore").assert_refused("Waiting")
+    service.server.shell("touch /more/only-copy")
+    result = service.run("restore")
+    result.assert_refused("anonymous volume at /more")
+    assert "Waiting" not in result.output
+
+
+def test_postgresql_needs_the_settings_of_the_service(serve):
+    service = serve(CASES["postgresql-named"])
+    service.archive.write_text(service.server.shell("pg_dumpall -U my-shop"))
+    service.run("restore", None, "--env=POSTGRES_USER=postgres").assert_refused("no role postgres")
+    service.run("restore", None, f"--env=PGDATA={service.case.target}/elsewhere").assert_refused("The volume has")
+    service.run("restore", None, "--env=PGDATA=/elsewhere").assert_refused("in its container")
 
 
 @pytest.mark.parametrize("is_named", [True, False], ids=["volume", "directory"])
 def test_bind_is_restored_in_its_directory_and_every_copy_stays(build_images, tmp_path, is_named):
-    backup, restore = BLOCKS["Files"]
-    data = tmp_path / "my files"
+    data, archive = tmp_path / "my files", tmp_path / "files.gz"
     data.mkdir()
     photo = data / "photo"
     photo.write_text("saved")
     with volume_with("type=none", "o=bind", f"device={data}") as name:
-        values = {"service": name, "volume": name if is_named else f"{data}/", "backup": tmp_path / "files.gz"}
-        paste(backup, **values).assert_succeeded()
-        run = ["run", "--network=none", f"--volume={name}:/data"]
-        user = docker(*run, "--detach", "cases/tools:1", "sleep", "600").strip()
+        mount = {"Source": name if is_named else f"{data}/", "Target": "/data"}
+        spec = write_spec(tmp_path, name, mount, {"Source": "logs", "Target": "/logs"})
+
+        def run(action, *path):
+            return run_script(tmp_path / "state", action, name, *path, spec, "--mount=/data")
+
+        run_script(tmp_path / "state", "save", name, archive, spec).assert_refused("--mount=/logs")
+        run("save", archive).assert_succeeded()
+        container = ["run", "--network=none", f"--volume={name}:/data"]
+        user = docker(*container, "--detach", "cases/tools:1", "sleep", "600").strip()
         try:
-            paste(restore, **values).assert_refused("still uses")
+            run("restore", archive).assert_refused("still uses")
         finally:
             docker("rm", "--force", user)
         copies = {}
-        for text, block in (("first", restore), ("second", *BLOCKS["Other dumps"]), ("third", restore)):
+        for text, *words in (("first", "restore", archive), ("second", "keep"), ("third", "restore", archive)):
             photo.write_text(text)
-            copies[text] = paste(block, **values).kept
-        assert docker(*run, "--rm", "cases/tools:1", "cat", "/data/photo") == "saved"
+            copies[text] = run(*words).kept
+        assert run("restore", archive).kept == copies["third"]
+        assert docker(*container, "--rm", "cases/tools:1", "cat", "/data/photo") == "saved"
 
         (tmp_path / "hollow/uploads").mkdir(parents=True)
-        paste(restore, **values | {"backup": tmp_path / "hollow"}).assert_refused("no files")
-        paste(restore, **values | {"backup": copies["first"]}).assert_succeeded()
+        run("restore", tmp_path / "hollow").assert_refused("no files")
+        run("go-back", tmp_path / "hollow").assert_refused("not a kept directory")
+        run("restore", copies["first"]).assert_succeeded()
         assert photo.read_text() == "first"
         for text, kept in copies.items():
-            paste(GO_BACK, kept=kept, **values).assert_succeeded()
+            run("go-back", kept).assert_succeeded()
             assert photo.read_text() == text
 
 
 def test_volume_on_another_device_is_refused(build_images, tmp_path):
-    (tmp_path / "photo").touch()
     with volume_with("type=tmpfs", "device=tmpfs") as name:
-        for block, backup in zip(BLOCKS["Files"], (tmp_path / "files.gz", tmp_path), strict=True):
-            paste(block, service=name, volume=name, backup=backup).assert_refused("Mount the storage")
+        spec = write_spec(tmp_path, name, {"Source": name, "Target": "/data"})
+        for action, backup in (("save", tmp_path / "files.gz"), ("restore", tmp_path)):
+            run_script(tmp_path, action, name, backup, spec).assert_refused("Mount the storage")
 
 
 def test_advice_repairs_a_load_that_stops_at_its_own_role(start):

@@ -164,8 +164,8 @@ def test_unknown_cause_gets_no_guess():
 
 def test_every_recipe_is_on_the_page():
     links = {f"docs/recipes.md#{title.lower().replace(' ', '-')}" for title in re.findall("(?m)^## (.*)", PAGE)}
-    shared = ("restore-step-by-step", "prepare-the-shell", "files", "other-dumps", "go-back")
-    assert links == {*RECIPES.values(), *(f"docs/recipes.md#{each}" for each in shared)}
+    script = (ROOT / "examples/recipes/service-data.sh").read_text(encoding="utf-8")
+    assert links >= {*RECIPES.values(), "docs/recipes.md#files", *re.findall("docs/recipes.md#[a-z-]+", script)}
 
 
 def test_harmless_errors_do_not_crowd_out_a_real_one():

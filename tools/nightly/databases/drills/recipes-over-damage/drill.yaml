@@ -1,9 +1,9 @@
-# `manual` is a link to docs/recipes.md, whose blocks run as they are printed.
+# service-data.sh is a link to the script of docs/recipes.md.
 version: 1
 name: the manual's recipes
 stack: compose.yaml
 lab: {managers: 1, network: isolated}
-carry: [recipes.sh, manual]
+carry: [recipes.sh, service-data.sh]
 data:
   databases: [pg, maria, redis, mongo, {service: notes, sqlite: /data/app.db}]
   volumes: [files]

@@ -17,40 +17,19 @@ seed() {
     inside notes sh -c 'mkdir /files/photos; seq 100 | tee /files/photos/a > /files/photos/b'
 }
 
-# block HEADING NUMBER: print a block of the manual.
-block() {
-    awk -v heading="## $1" -v wanted="$2" '
-        /^## / { found = $0 == heading }
-        found && /^```/ { fences++; next }
-        found && fences == 2 * wanted - 1' manual
-}
-
-# follow NUMBER HEADING SERVICE VOLUME IMAGE TARGET
-follow() {
-    bash -ec "$(block 'Prepare the shell' 2)
-        service=app_$3 volume=app_$4 backup=/srv/backup/$4.gz image=cases/$5:1 target=$6 database=app.db
-        options=() arguments=()
-        $(block "$2" "$1")"
-}
-
-follow_all() {
-    follow "$1" PostgreSQL pg pg pg /var/lib/postgresql/data
-    follow "$1" 'MySQL and MariaDB' maria maria maria /var/lib/mysql
-    follow "$1" 'Redis and Valkey' redis redis redis /data
-    follow "$1" MongoDB mongo mongo mongo /data/db
-    follow "$1" SQLite notes notes tools /data
-    follow "$1" Files notes files tools /files
+for_all() {
+    for name in pg maria redis mongo; do bash service-data.sh "$1" app_$name /srv/backup/$name.gz; done
+    bash service-data.sh "$1" app_notes /srv/backup/notes.gz --sqlite=/data/app.db
+    bash service-data.sh "$1" app_notes /srv/backup/files.gz --mount=/files
 }
 
 back_up() {
     rm -f /srv/backup/*.gz
-    follow_all 1
+    for_all save
 }
 
 restore() {
-    docker service scale --detach app_{pg,maria,redis,mongo,notes}=0
-    while [ -n "$(docker ps --quiet --filter name=app_)" ]; do sleep 1; done
-    follow_all 2
+    for_all restore
     docker service scale --detach app_{pg,maria,redis,mongo,notes}=1
 }
 

@@ -1,0 +1,1 @@
+../../../../../examples/recipes/service-data.sh
