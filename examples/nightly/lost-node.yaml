@@ -17,6 +17,8 @@ provision:
   - name: install the backup
     run: nightly-backup/install.sh && install -m 600 lab.env /etc/nightly-backup.env
     on: all
+  # `all` is the swarm's nodes. restore-swarm.sh reads the same settings on the client.
+  - {run: install -m 600 lab.env /etc/nightly-backup.env, on: client}
 prepare:
   - {run: /opt/nightly-backup/backup.sh restic init, on: all}
   - {run: docker node update --availability=drain manager3, on: manager1}

@@ -1,4 +1,4 @@
-"""examples/nightly saves and restores real PostgreSQL and MariaDB servers. The cases are in one-node.sh."""
+"""examples/nightly saves and restores real PostgreSQL, MariaDB and MySQL servers. The cases are in one-node.sh."""
 
 import shutil
 import subprocess
@@ -8,6 +8,7 @@ import pytest
 
 from product.booted import booted_cluster
 from product.checkout import PROVIDER, ROOT
+from product.database_images import require
 from swarmdrill._internal.lab.servers.units import upload
 from swarmdrill._internal.pipeline.execution.prerequisites import install_packages
 
@@ -81,7 +82,17 @@ def test_no_data_is_lost(node, case):
         "random_root_password",
         "corrected_dump_and_changed_settings",
         "data_outside_the_volume",
+        "anonymous_volume_of_a_restarted_task",
     ],
 )
 def test_less_common_setup_is_handled(node, case):
     assert_passes(node, case)
+
+
+@pytest.mark.nightly
+def test_mysql_is_restored(node, tmp_path):
+    require("build-newer")
+    subprocess.run(["docker", "save", f"--output={tmp_path}/mysql.tar", "cases/mysql:1"], check=True)
+    upload(node, tmp_path / "mysql.tar", f"{ON_NODE}/mysql.tar")
+    node.run(f"docker load --input {ON_NODE}/mysql.tar", timeout=300)
+    assert_passes(node, "mysql_with_a_backup_account")

@@ -16,13 +16,13 @@ free_bytes() { df --output=avail --block-size=1 "$1" | tail -1; }
 note() { echo "$HOSTNAME: Warning: $*" >> "$notes"; }
 print_notes() { [[ ! -e $notes ]] || awk '!seen[$0]++' "$notes" || true; }
 
-# confirm PATH...: list the live data that is about to be replaced. On a terminal, ask.
+# confirm PATH...: list the live data that is about to be replaced. On a terminal, ask, unless --yes was given.
 confirm() {
     local path answer=''
     (($#)) || return 0
     say "This live data will go back to the backup:"
     for path; do say "  $path"; done
-    [[ -t 0 ]] || return 0
+    [[ -t 0 && ! $assume_yes ]] || return 0
     say "Type 'restore' to continue."
     read -r answer || true
     [[ $answer == restore ]] || fail "No data was replaced."
@@ -108,13 +108,16 @@ open_node() {
     install -d -m 700 "$work"
     # Slow commands close this descriptor, so that they cannot keep the lock of a killed script.
     exec 9> "$work/lock"
-    flock --timeout=3 9 || fail "Another backup or restore is running."
+    flock --timeout=3 9 || fail "Another backup or restore is running, perhaps one whose terminal was closed. Wait for it to end."
     [[ $membership == inactive ]] || rm -f "$work/restored"
     remove_loader
 }
 
 # Remove the temporary server of a restore.
 remove_loader() { docker ps --all --quiet --filter "name=^$LOADER\$" | xargs -r docker rm --force --volumes > /dev/null; }
+
+# engine_script ENGINE: print its path. mariadb.sh serves MySQL too, unless you have written a mysql.sh.
+engine_script() { if [[ $1 == mysql && ! -f $here/mysql.sh ]]; then echo "$here/mariadb.sh"; else echo "$here/$1.sh"; fi; }
 
 tasks_of() { docker ps --quiet --no-trunc --filter "label=com.docker.swarm.service.name=$1"; }
 
@@ -195,6 +198,8 @@ find_files() {
     find "$1" \( -name '*.replaced-*' -o -name '*.restoring' \) -prune -o -type f \( "${@:2}" \) -print 2> /dev/null || true
 }
 
+find_servers() { find_files "$1" -name postmaster.pid -o -name ibdata1 -o -name mongod.lock -size +0; }
+
 find_sqlite() {
     local file
     find_files "$1" -name '*.db' -o -name '*.db3' -o -name '*.sqlite' -o -name '*.sqlite3' | while read -r file; do
@@ -211,6 +216,7 @@ has_mounts() {
     return "$found"
 }
 
+assume_yes=''
 ANONYMOUS='^[0-9a-f]{64}$'
 LOADER=nightly-backup-load
 here=$(dirname "$(realpath "$0")")
@@ -238,7 +244,8 @@ for entry in "${DATABASES[@]}" "${PATHS[@]}"; do
 done
 for entry in "${DATABASES[@]}"; do
     read -r _ _ _ engine <<< "$entry"
-    [[ -f $here/$engine.sh ]] || say "Warning: \"$entry\" in backup.conf does not end with an engine, such as postgres."
+    [[ -f $(engine_script "$engine") ]] ||
+        say "Warning: \"$entry\" in backup.conf does not end with an engine: postgres, mariadb or mysql."
 done
 [[ $STOP_SECONDS$WAIT_SECONDS =~ ^[0-9]+$ ]] || fail "STOP_SECONDS and WAIT_SECONDS must be whole numbers."
 [[ $STALL_LIMIT =~ ^[0-9]+[smh]?$ ]] || fail "STALL_LIMIT must be a time such as 90s or 2m."

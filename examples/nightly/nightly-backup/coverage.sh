@@ -112,15 +112,14 @@ check_mounts() {
     done
 }
 
-find_servers() { find_files "$1" -name postmaster.pid -o -name ibdata1 -o -name mongod.lock -size +0; }
-
 # check_live_files NAME DIRECTORY: a running container writes to this directory, which was copied file by file.
 check_live_files() {
     local file
     if matches "$1" "${ACCEPT_LIVE_COPY[@]}"; then return 0; fi
     if [[ $(find_servers "$2") ]]; then
         gap "$1 holds a running database server. Its files were saved, but may be inconsistent." \
-            "List it in DATABASES, or accept that risk by adding $1 to ACCEPT_LIVE_COPY."
+            "List PostgreSQL, MariaDB and MySQL in DATABASES. Dump any other server yourself, into one of PATHS," \
+            "and add $1 to ACCEPT_LIVE_COPY."
     fi
     find_sqlite "$2" | while read -r file; do
         note "$file is a SQLite database, and was copied while in use. The copy may be inconsistent." \

@@ -21,7 +21,7 @@ RESERVED_BYTES=$((256 * 1024 * 1024))
 # in_database CONTAINER ENGINE ACTION
 in_database() {
     local script input=()
-    script=$(< "$here/$2.sh")
+    script=$(< "$(engine_script "$2")")
     [[ $3 != load* ]] || input=(--interactive)
     docker exec "${input[@]}" "$1" sh -c "$script" sh "$3" 9>&-
 }
@@ -104,9 +104,9 @@ has_settings() { printf %s "$SETTINGS_PREFIX" | cmp --silent --bytes=${#SETTINGS
 # check_complete ENGINE DUMP: a dump that was cut short can load without an error.
 check_complete() {
     local ending
-    case $1 in
-    postgres) ending='-- PostgreSQL database cluster dump complete' ;;
-    mariadb) ending='-- Dump completed' ;;
+    case $(engine_script "$1") in
+    */postgres.sh) ending='-- PostgreSQL database cluster dump complete' ;;
+    */mariadb.sh) ending='-- Dump completed' ;;
     *) return 0 ;;
     esac
     [[ $(tail --bytes=4096 "$2") == *"$ending"* ]] || fail "$2 is no whole dump: it does not end with \"$ending\"."
@@ -195,7 +195,7 @@ check_archiver() {
     [[ $command ]] || return 0
     [[ ! $(tasks_of "$1") || ! $command =~ $copies || $command =~ $guarded ]] ||
         fail "$1 would restart as a new server, whose archive_command overwrites the files in its WAL archive." \
-            "Scale it to 0, set the archive aside, and try again."
+            "Pin it to this node, scale it to 0, set the archive aside, and try again."
     note "$1 is a new server, and archives its WAL under names that the old one has used. Give it an empty archive."
 }
 
@@ -215,9 +215,9 @@ create_loader() {
         --arg init "$INIT_SCRIPTS" --arg mounts "$mounts" --rawfile random /proc/sys/kernel/random/uuid '
         # A backup account exists only after the load, so root needs a known password until the dump replaces it.
         def with_root_login:
-            if any(test("^MARIADB_BACKUP_USER=."))
+            if any(test("^(MARIADB|MYSQL)_BACKUP_USER=."))
             then map(select(test("^(MARIADB|MYSQL)_(BACKUP_|(RANDOM_)?ROOT_PASSWORD)") | not))
-                + ["MARIADB_ROOT_PASSWORD=loading"]
+                + ["MARIADB_ROOT_PASSWORD=loading", "MYSQL_ROOT_PASSWORD=loading"]
             # The official PostgreSQL image needs a password only for a new volume, so the service may have none.
             elif any(test("^PG_MAJOR=")) and all(test("^POSTGRES_(PASSWORD(_FILE)?|HOST_AUTH_METHOD)=.") | not)
             then . + ["POSTGRES_PASSWORD=" + $random[:36]]

@@ -14,7 +14,7 @@ echo
 
 # The dump comes through a named pipe, so it ends when this script does, even by SIGKILL. With the output of
 # `docker exec`, a stalled reader would not end it, and could block other commands in the container.
-script=$(< "$here/$engine.sh")
+script=$(< "$(engine_script "$engine")")
 directory=/dev/shm/${scratch##*/}
 pipe=/proc/$(docker inspect --format '{{.State.Pid}}' "$task")/root$directory/dump
 docker exec "$task" sh -c 'mkdir -m 700 "$1" && mkfifo "$1/dump"' sh "$directory" >&2

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Runs in a MariaDB container. database.sh describes the actions.
+# Runs in a MariaDB or MySQL container. database.sh describes the actions.
 set -eu
-if [ -n "${MARIADB_BACKUP_USER:-}" ]; then
-    user=$MARIADB_BACKUP_USER
-    file=${MARIADB_BACKUP_PASSWORD_FILE:-}
-    export MYSQL_PWD="${MARIADB_BACKUP_PASSWORD:-}"
+user=${MARIADB_BACKUP_USER:-${MYSQL_BACKUP_USER:-}}
+if [ -n "$user" ]; then
+    file=${MARIADB_BACKUP_PASSWORD_FILE:-${MYSQL_BACKUP_PASSWORD_FILE:-}}
+    export MYSQL_PWD="${MARIADB_BACKUP_PASSWORD:-${MYSQL_BACKUP_PASSWORD:-}}"
 else
     user=root
     file=${MARIADB_ROOT_PASSWORD_FILE:-${MYSQL_ROOT_PASSWORD_FILE:-}}
@@ -12,7 +12,11 @@ else
 fi
 [ -z "$file" ] || MYSQL_PWD=$(cat "$file")
 
-sql() { mariadb --user="$user" --batch --raw --skip-column-names --max-allowed-packet=1G "$@"; }
+client=$(command -v mariadb || echo mysql)
+dump=$(command -v mariadb-dump || echo mysqldump)
+admin=$(command -v mariadb-admin || echo mysqladmin)
+
+sql() { "$client" --user="$user" --batch --raw --skip-column-names --max-allowed-packet=1G "$@"; }
 own_schemas="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
 
 case $1 in
@@ -20,7 +24,7 @@ dump)
     # mariadb-dump has this option from 10.11 on, and refuses it for tables that are versioned by transaction.
     by_transaction=$(sql -e "SELECT count(*) FROM information_schema.columns
         WHERE generation_expression = 'ROW START' AND data_type = 'bigint'")
-    if [ "$by_transaction" = 0 ] && mariadb-dump --help | grep -q -e --dump-history; then
+    if [ "$by_transaction" = 0 ] && "$dump" --help | grep -q -e --dump-history; then
         set -- --dump-history
     else
         set --
@@ -29,9 +33,11 @@ dump)
     fi
     sql -e "SELECT DISTINCT concat('Warning: the dump rounds FLOAT values in ', table_schema, '.', table_name, ' to six digits.')
         FROM information_schema.columns WHERE data_type = 'float' AND numeric_scale IS NULL AND table_schema $own_schemas" >&2
+    # In MySQL, the GTIDs and tablespaces need privileges that a backup account lacks. A restore makes a new server.
+    if "$dump" --help | grep -q -e --set-gtid-purged; then set -- --set-gtid-purged=OFF --no-tablespaces; fi
     # One transaction blocks no writes, but is consistent only for InnoDB tables.
-    mariadb-dump --user="$user" --all-databases --single-transaction --routines --events --hex-blob \
-        --max-allowed-packet=1G "$@"
+    "$dump" --user="$user" --all-databases --single-transaction --routines --events --hex-blob \
+        --default-character-set=utf8mb4 --max-allowed-packet=1G "$@"
     ;;
 locations)
     directory=$(sql -e 'SELECT @@datadir')
@@ -42,24 +48,24 @@ locations)
     done
     ;;
 # While the official image initialises a volume, a temporary server listens on the socket only.
-ready) mariadb-admin --user="$user" --protocol=tcp ping ;;
+ready) "$admin" --user="$user" --protocol=tcp ping ;;
 load)
     # Events must not run on half of the data.
     [ "$(sql -e 'SELECT @@event_scheduler')" != ON ] || sql -e 'SET GLOBAL event_scheduler = OFF'
-    sql -e 'SET GLOBAL max_allowed_packet = 1073741824, GLOBAL max_statement_time = 0'
+    sql -e 'SET GLOBAL max_allowed_packet = 1073741824 /*M! , GLOBAL max_statement_time = 0 */'
     drops=$(sql -e "SELECT concat('DROP DATABASE \`', replace(schema_name, '\`', '\`\`'), '\`;')
         FROM information_schema.schemata WHERE schema_name $own_schemas")
     {
         printf '%s\n' 'SET sql_log_bin = 0;' "$drops"
-        # The official image keeps the password of its health check in the volume, so the new one must stay.
-        echo "CREATE TEMPORARY TABLE mysql.kept SELECT * FROM mysql.global_priv WHERE User = 'healthcheck';"
+        # MariaDB's image keeps the password of its health check in the volume, so the new one must stay.
+        echo "/*M!100400 CREATE TEMPORARY TABLE mysql.kept SELECT * FROM mysql.global_priv WHERE User = 'healthcheck' */;"
         # A locked table cannot use its sequence. If sed fails, the load must not pass for a whole one.
         LC_ALL=C sed '/^LOCK TABLES .* WRITE;$/d' || kill $$
-        echo "REPLACE INTO mysql.global_priv SELECT * FROM mysql.kept;"
+        echo "/*M!100400 REPLACE INTO mysql.global_priv SELECT * FROM mysql.kept */;"
     } | sql --comments
     ;;
 stop)
     # The loaded accounts take effect at the next start, so this login still works.
-    mariadb-admin --user="$user" shutdown
+    "$admin" --user="$user" shutdown
     ;;
 esac

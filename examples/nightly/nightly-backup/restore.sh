@@ -3,6 +3,7 @@
 # Usage: restore.sh [OPTION]... volume NAME | path PATH | database SERVICE
 #        restore.sh [OPTION]... STAGE
 #   --overwrite     also replace data that exists, and restart the containers that use it; a terminal is asked first
+#   --yes           do not ask
 #   --before=TIME   use the last backup that ended before that time, such as '2026-03-01 12:00 +0100'
 #   --from=NODE     use the backup of another node
 #   --dump=FILE     in `database`, load this file, such as a corrected copy of a dump
@@ -150,12 +151,14 @@ fetch_saved_path() {
 
 has_task() { [[ $(tasks_of "$1") ]]; }
 wait_for_tasks() {
-    local service
+    local service start
     for service in "${restarted[@]}"; do
-        has_task "$service" || say "Waiting for Swarm to start $service. If it does not, run: docker service update --force $service"
+        # Without the pin, a forced update can move the task to an empty volume. A pin would end the tasks on other nodes.
+        start="docker service update --force $service, with --constraint-add node.hostname==$node if it has one replica"
+        has_task "$service" || say "Waiting for Swarm to start $service. If it does not, run on a manager: $start"
         wait_for has_task "$service" && continue
         print_notes
-        fail "The data is restored, but $service has no task on this node. Run: docker service update --force $service"
+        fail "The data is restored, but $service has no task on this node. Run on a manager: $start"
     done
     restarted=()
 }
@@ -167,7 +170,7 @@ check_services() {
     [[ $membership != inactive ]] || return 0
     for_this_node "${DATABASES[@]}" | while read -r service volume _; do
         if ! is_among "$(data_path "$volume")" "${replaced[@]}" || has_task "$service"; then continue; fi
-        note "$service does not run on this node. Start it, or see why with: docker service ps --no-trunc $service"
+        note "$service does not run on this node. Start it, pinned to $node, or see why with: docker service ps --no-trunc $service"
     done
 }
 
@@ -204,6 +207,7 @@ restore() {
         check_share "$1"
         if has_data "$1"; then
             [[ $overwrite ]] || fail "Keeping $1, which has data. To replace it, add --overwrite to this command."
+            say "Swarm will replace the tasks that use it. Each service must be pinned here, or it may start elsewhere, empty."
             confirm "$1"
             confirmed=yes
         fi
@@ -250,6 +254,7 @@ words=() skipped=() replaced=() restarted=()
 for argument; do
     case $argument in
     --overwrite) overwrite=yes ;;
+    --yes) assume_yes=yes ;;
     --services-stopped) services_stopped=yes ;;
     --before=?*) before=$(past_time "${argument#*=}") ;;
     --from=?*) from=${argument#*=} ;;

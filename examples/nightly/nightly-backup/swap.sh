@@ -50,6 +50,40 @@ check_share() {
         fail "$1 is on shared storage, and $unknown. Stop its services on every node, and then add --services-stopped."
 }
 
+# Succeed if Swarm is free to start the service's next task on a node that has none. Only a manager can tell.
+may_move() {
+    { docker_api services --max-time 20 && docker_api nodes --max-time 20; } 2> /dev/null | jq -en --arg name "$1" '
+        (input[].Spec | select(.Name == $name and .Mode.Replicated)) as $service
+        | ($service.TaskTemplate.Placement.Constraints | length == 0) and $service.Mode.Replicated.Replicas
+            < (input | map(select(.Spec.Availability == "active" and .Status.State == "ready")) | length)' &> /dev/null
+}
+
+# list_anonymous PATH...: print the container, service, name and directory of each anonymous volume that has files,
+# and whose task restarts when those paths are replaced.
+list_anonymous() {
+    local mounts container state service name path tasks=()
+    mounts=$(list_mounts)
+    while IFS=$'\t' read -r container state service _ _ path _; do
+        if [[ $state == running && $service != - ]] && is_within "$path" "$@"; then tasks+=("$container"); fi
+    done <<< "$mounts"
+    while IFS=$'\t' read -r container _ service _ name path _; do
+        if [[ $name =~ $ANONYMOUS ]] && is_among "$container" "${tasks[@]}" && has_data "$path"; then
+            echo "$container $service $name $path"
+        fi
+    done <<< "$mounts"
+}
+
+# keep_anonymous PATH...: Swarm deletes such a volume with its old task, unless another container has it.
+keep_anonymous() {
+    local container service name path holder
+    list_anonymous "$@" | while read -r container service name path; do
+        holder=keep-${name:0:12}
+        docker container inspect "$holder" &> /dev/null ||
+            docker create --name "$holder" --volume "$name:/kept:ro" "$(docker inspect --format '{{.Image}}' "$container")" true > /dev/null
+        note "The new task of $service lacks the files of its anonymous volume. They stay in $path while the container $holder exists."
+    done
+}
+
 # check_swappable PATH: fail if a rename and a restart would not move every writer to the new data.
 check_swappable() {
     local container state service writable name path bound=()
@@ -57,8 +91,17 @@ check_swappable() {
         fail "$1 holds Docker's own files. Restore the volumes and paths below it one by one."
     fi
     if has_mounts "$1"; then fail "$1 is or holds a mount point. Restore the paths below that one by one."; fi
+    list_anonymous "$1" | while read -r _ service name path; do
+        [[ ! $(find_servers "$path") ]] ||
+            fail "$service keeps a database in the anonymous volume $name, and would restart without it. Do not stop it:" \
+                "dump it first, and move it to a named volume."
+    done
     list_mounts | while IFS=$'\t' read -r container state service writable name path _; do
         if [[ $state != running ]] || is_host_wide "$path"; then continue; fi
+        if [[ $service != - ]] && is_within "$path" "$1" && ! is_remote "$1" && may_move "$service"; then
+            fail "$service is not pinned, so it could restart on another node, without its data. Constrain it to its nodes first." \
+                "For one replica: docker service update --constraint-add node.hostname==$node $service"
+        fi
         [[ $service != - ]] || service="the container ${container:0:12}"
         # While it stops, it could write its old state into the restored directory.
         if [[ $writable == true && $path != "$1" ]] && is_within "$1" "$path"; then
@@ -122,6 +165,7 @@ apply() {
     [[ $overwrite || ${#live[@]} == 0 ]] || fail "No data was replaced. To delete the download, run: restore.sh discard"
     [[ $confirmed ]] || confirm "${live[@]}"
     for path in "${paths[@]}"; do check_share "$path"; done
+    keep_anonymous "${paths[@]}"
     suffix=replaced-$(date +%Y%m%d-%H%M%S)
     # A lost connection must not leave a container writing to the old directory.
     trap '' HUP INT TERM PIPE

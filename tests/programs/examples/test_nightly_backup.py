@@ -48,7 +48,8 @@ curl*/volumes)
     ls docker/volumes |
     jq -Rn '{Volumes: [inputs | {Name: ., Driver: "local", Mountpoint: "\(env.FAKE)/docker/volumes/\(.)/_data"}]}' ;;
 curl*/tasks) cat swarm-tasks ;;
-curl*/services*) echo '[]' ;;
+curl*/services*) cat services 2> /dev/null || echo '[]' ;;
+curl*/nodes) cat nodes ;;
 curl*) jq 'map({State: "running"} + . | .Mounts[].Destination = "/data")' containers ;;
 'restic backup'*) echo '{"snapshot_id": "new"}'; if rm vanishing 2> /dev/null; then exit 3; fi ;;
 restic*snapshots*) cat snapshots ;;
@@ -437,6 +438,24 @@ def test_overwrite_lists_the_live_data_and_asks_on_a_terminal(node, command, ans
         assert node.run(*command, "--overwrite", stdin=stdin) == status, node.output
     assert node.output.index("/uploads/_data") < node.output.index("Type 'restore'")
     assert (" apply\n" in node.calls or node.contents("uploads") != ["live"]) == (status == 0)
+
+
+@pytest.mark.parametrize(("constraints", "active", "status"), [([], 2, 1), ([], 1, 0), (["node.labels.a==b"], 2, 0)])
+def test_restore_refuses_to_restart_a_task_that_could_move(node, constraints, active, status):
+    for each in node.managers[:active]:
+        each["Spec"]["Availability"] = "active"
+    spec = {"Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": {"Placement": {"Constraints": constraints}}}
+    task = {"Id": "web", "Labels": {"com.docker.swarm.service.name": "web"}, "Mounts": [{"Name": "uploads"}]}
+    node.set(services=[{"Spec": {"Name": "web", **spec}}], containers=[task])
+    assert node.run("restore.sh", "--overwrite", "volume", "uploads") == status, node.output
+    assert ("web is not pinned" in node.output) == (node.contents("uploads") == ["live"]) == bool(status)
+
+
+def test_yes_overwrites_without_a_question(node):
+    keyboard, terminal = pty.openpty()
+    with os.fdopen(keyboard, "wb"), os.fdopen(terminal, "rb") as stdin:
+        assert node.run("restore.sh", "--overwrite", "--yes", "volume", "uploads", stdin=stdin) == 0, node.output
+    assert node.contents("uploads") == ["day2", "live"]
 
 
 @pytest.mark.parametrize(("pending", "status"), [("", 1), ("task", 0)])

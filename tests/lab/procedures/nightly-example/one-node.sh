@@ -413,6 +413,36 @@ random_root_password() {
     equal "$(maria "$accounts")" "$before"
 }
 
+mysql_with_a_backup_account() {
+    mysql() { inside my env MYSQL_PWD="$password" mysql -N -h 127.0.0.1 -u shop shop -e "$1"; }
+    configure 'DATABASES=("manager1 my my mysql")'
+    echo "CREATE USER saver@localhost IDENTIFIED BY '$password';
+        GRANT SELECT, SHOW VIEW, EVENT, TRIGGER ON *.* TO saver@localhost;" > /srv/my.sql
+    service my --secret=password --env=MYSQL_{RANDOM_ROOT_PASSWORD=1,USER=shop,DATABASE=shop,BACKUP_USER=saver} \
+        --env=MYSQL_{,BACKUP_}PASSWORD_FILE=/run/secrets/password --mount=src=my,dst=/var/lib/mysql \
+        --mount=type=bind,src=/srv/my.sql,dst=/docker-entrypoint-initdb.d/init.sql,ro cases/mysql:1
+    eventually mysql 'CREATE TABLE orders SELECT 1 AS id; CREATE PROCEDURE total() SELECT count(*) FROM orders'
+    run $backup
+    mysql 'INSERT INTO orders VALUES (2)'
+    run $restore --overwrite database my
+    eventually mysql 'SELECT 1'
+    equal "$(mysql 'CALL total()')" 1
+}
+
+anonymous_volume_of_a_restarted_task() {
+    shell_service web 'trap exit TERM; sleep 900 & wait' --mount=src=uploads,dst=/uploads
+    eventually inside web touch /uploads/photo "$POSTGRES_TARGET/only-copy"
+    run $backup
+    inside web touch "$POSTGRES_TARGET/postmaster.pid"
+    refuses 'would restart without it' $restore --overwrite volume uploads
+    inside web rm "$POSTGRES_TARGET/postmaster.pid"
+    run $restore --overwrite volume uploads
+    printed 'lacks the files of its anonymous volume'
+    docker service rm web
+    eventually is_gone web
+    equal "$(find $volumes -name only-copy | wc -l)" 1
+}
+
 corrected_dump_and_changed_settings() {
     mkdir -p /srv/app/archive/logs
     head --bytes=9M /dev/urandom > /srv/app/archive/segment
