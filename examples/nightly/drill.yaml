@@ -1,6 +1,6 @@
 # The nightly backup, which stops no service. See docs/nightly-backup.md.
 # It is warned of: nothing
-version: 1
+version: 2
 name: nightly backup
 stack: stack/compose.yaml
 lab:

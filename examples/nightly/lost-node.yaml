@@ -1,6 +1,6 @@
 # Like drill.yaml, but with the manual's command for a lost node, which replaces no existing data.
 # It is warned of: nothing
-version: 1
+version: 2
 name: nightly backup, lost node
 stack: stack/compose.yaml
 lab:
