@@ -16,4 +16,5 @@ def test_a_task_that_moves_keeps_its_shared_data(product):
     options = ("--from=26.1.5", "--to=28.5.2", f"--drill={DRILL}", f"--reports-dir={product.tmp_path}/reports")
     process = product.swarmdrill("upgrade", *options, seconds=1500)
     assert process.returncode == 0, process.stdout + process.stderr
-    assert "tasks moved: 1" in process.stdout + process.stderr
+    assert "tasks moved: app_" in process.stdout + process.stderr
+    assert "ran without that data" not in process.stdout

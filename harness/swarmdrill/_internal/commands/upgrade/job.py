@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message
+from swarmdrill._internal.commands.upgrade.left_data import LeftData
 from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import (
     Interruption,
@@ -74,6 +75,7 @@ class UpgradeNotes:
     step_failures: dict[int, Sequence[Reason]] = field(default_factory=dict)  # the failed checks, by step number
     runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
     missing_proof: Sequence[MissingProof] = ()
+    left_data: LeftData = field(default_factory=LeftData)
 
 
 @dataclass

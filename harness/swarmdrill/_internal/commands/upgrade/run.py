@@ -276,6 +276,10 @@ def _run_step(
                 with trace.step("pause for {seconds} s", seconds=move.pause_seconds):
                     time.sleep(move.pause_seconds)
     ended = time.time()
+    new_placements = comparison.read_placements(cluster)
+    data, number = installer.context.data_tracker.baseline, len(results.steps) + 1
+    results.notes.left_data.observe(data, placements, message("before step {number}", number=number))
+    results.notes.left_data.observe(data, new_placements, message("in step {number}", number=number))
     return UpgradeStep(
         machines=names,
         version=engine,
@@ -287,7 +291,7 @@ def _run_step(
         discovery=failures.get(Cause.DISCOVERY_SPLIT, ""),  # the text of the service discovery failure, if any
         calls=calls,
         serving=failures.get(Cause.NOT_SERVING, ""),  # the failed probes and the services without tasks, if any
-        moved=comparison.count_moved_tasks(placements, comparison.read_placements(cluster)),
+        moved=comparison.count_moved_tasks(placements, new_placements),
         exchanged=change.replacement_reason,  # why the nodes were replaced rather than upgraded in place
         back=move.is_downgrade,  # whether the step went back to an older version
         led=includes_leader,  # whether one of the machines led the swarm

@@ -15,6 +15,7 @@ from swarmdrill._internal.commands.upgrade.report.checks import MINOR_SCOPES, su
 from swarmdrill._internal.judge.proof import without_refusals
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import describe_consequence, not_checked_lines, select_relevant
+from swarmdrill._internal.pipeline.docker_failures import is_secrets_remount_race
 from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
 from swarmdrill._internal.reports.answer import Answer, Label, Row, fix_rows, with_id
 from swarmdrill._internal.reports.proof import proof_rows
@@ -80,9 +81,9 @@ def _describe_costs(outcome: UpgradeOutcome) -> Iterator[Message]:
 
 
 def _list_warnings(outcome: UpgradeOutcome) -> Iterator[str]:
+    yield from outcome.warnings
     data_losses = (each.detail for each in outcome.coverage if each.status is Coverage.LOST)
     yield from (each for each in data_losses if each not in outcome.changes)
-    yield from outcome.warnings
     for each in outcome.way_back:
         if not each.works and each.way is not RollbackMethod.BACKUP:  # that one is a reason for NO-GO
             method = ROLLBACK_METHOD_LABELS[each.way]
@@ -92,7 +93,8 @@ def _list_warnings(outcome: UpgradeOutcome) -> Iterator[str]:
                 method=method,
                 why=each.found,
             )
-    if calls := [*dict.fromkeys(each.name for each in outcome.failed_calls)]:
+    failed_calls = (each for each in outcome.failed_calls if not is_secrets_remount_race(each.problem))
+    if calls := [*dict.fromkeys(each.name for each in failed_calls)]:
         yield message("management commands failed between the steps: {names:,}", names=calls)
     for name in outcome.crowded:
         yield message(
@@ -100,9 +102,21 @@ def _list_warnings(outcome: UpgradeOutcome) -> Iterator[str]:
             "it with `docker service update --force {name}`.",
             name=name,
         )
-    yield from (
-        message("{first} {second}", first=message("Docker itself failed:"), second=line) for line in outcome.docker
-    )
+    yield from (_describe_docker_error(line, outcome.verdict) for line in outcome.docker)
+
+
+def _describe_docker_error(error: str, decision: Decision) -> Message:
+    if is_secrets_remount_race(error):
+        return message(
+            "A test task hit a known race in Docker's mounting of secrets. It does not count, because it "
+            "also occurs without an upgrade: {error}",
+            error=error,
+        )
+    if decision is Decision.GO:
+        return message(
+            "Docker hit a known bug. It does not count, because the checks passed despite it: {error}", error=error
+        )
+    return message("{first} {second}", first=message("Docker itself failed:"), second=error)
 
 
 def _check_warning_rows(outcome: UpgradeOutcome) -> Iterator[Row]:

@@ -108,7 +108,7 @@ def describe_step_impact(step: UpgradeStep) -> str:
     if step.requests.longest_outage_seconds:
         parts.append(message("service outage {longest:.1f} s", longest=step.requests.longest_outage_seconds))
     if step.moved:  # task counts by service
-        parts.append(message("tasks moved: {number}", number=sum(step.moved.values())))
+        parts.append(message("tasks moved: {services:,}", services=[*step.moved]))
     return message("{each:,}", each=parts)
 
 

@@ -1,0 +1,35 @@
+"""An upgrade names each service that was seen away from its local data."""
+
+from dataclasses import replace
+
+import pytest
+
+from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.upgrade.left_data import LeftData
+from swarmdrill._internal.judge.data_model import DataBaseline, NodeCopy, Store
+
+UPLOADS = Store("volume", "uploads", "/var/lib/docker/volumes/uploads/_data")
+
+
+def warnings_after(placements, store=UPLOADS, homes=("a",)):
+    data = DataBaseline((store,), tuple(NodeCopy(store.name, each, ("files",)) for each in homes))
+    left = LeftData()
+    for number, placement in enumerate(placements, 1):
+        left.observe(data, {"files": placement, "web": {"c": 1}}, message("in step {number}", number=number))
+    return [*left.warnings.values()]
+
+
+def test_a_move_is_reported_once_although_the_task_returns():
+    assert warnings_after([{"a": 1}, {"b": 1}, {"c": 1}, {"a": 1}]) == [
+        "files left volume uploads behind on a in step 2, and ran without that data on b."
+    ]
+
+
+@pytest.mark.parametrize(("placement", "count"), [({"b": 2}, 1), ({"b": 1}, 0), ({}, 0)])
+def test_a_replica_that_is_only_down_has_not_moved(placement, count):
+    assert len(warnings_after([placement], homes=("a", "b"))) == count
+
+
+@pytest.mark.parametrize("change", [{"share": "nas"}, {"policy": "excluded"}])
+def test_shared_or_excluded_data_is_not_left(change):
+    assert warnings_after([{"b": 1}], replace(UPLOADS, **change)) == []
