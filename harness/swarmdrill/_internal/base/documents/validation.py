@@ -1,8 +1,8 @@
 """Validate a user's YAML file against a model, and report each problem with file, line and column."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
-from typing import Any, TypeVar, get_args
+from typing import Any, TypeVar, get_args, get_origin
 
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
@@ -14,6 +14,7 @@ M = TypeVar("M", bound=BaseModel)
 FieldPath = tuple[str | int, ...]
 COMMAND_KEYS = ("run", "exec")  # the fields that hold a shell command
 FILL_IN = "# FILL IN"  # starts the comment that `init` writes in place of a value that it does not know
+_TYPO_SIMILARITY = 0.85  # `volume` for `volumes` is a typo, although another section has that field
 _PathPredicate = Callable[[FieldPath], bool]
 
 
@@ -124,18 +125,44 @@ def _describe_error(error: dict[str, Any], key_path: FieldPath, models: Sequence
 
 
 def _describe_unknown_field(key_path: FieldPath, models: Sequence[type[BaseModel]]) -> Message:
-    """Describe an unknown field, and suggest the closest known one. `models` starts with the document's own model."""
+    """Say where an unknown field belongs, or suggest a similar one. `models` starts with the document's own model."""
     parent_models = models[:1]  # follow the path down to the models that should contain the field
     for key in (each for each in key_path[:-1] if isinstance(each, str)):
         parent_models = [inner for model in parent_models for inner in _models_in(_field_types(model).get(key))]
     searched_models = parent_models or models  # all models, if the path led to none
     field_names = [name for model in searched_models for name in _field_types(model) if name != key_path[-1]]
     unknown = str(key_path[-1])
+    is_typo = bool(get_close_matches(unknown, field_names, cutoff=_TYPO_SIMILARITY))
+    sections = [] if is_typo or not parent_models else _find_sections_with(unknown, models[0], key_path)
+    if sections == [""]:
+        return message("{name} belongs at the top level", name=unknown)
+    if len(sections) == 1:
+        return message("{name} belongs under {section}", name=unknown, section=sections[0])
+    if sections:
+        return message("{name} belongs under one of these: {sections:,}", name=unknown, sections=sections)
     if closest := get_close_matches(unknown, field_names, n=1):
         return message("unknown field {name}; did you mean {near}?", name=unknown, near=closest[0])
     if parent_models:
         return message("unknown field {name}; valid here: {names:,}", name=unknown, names=sorted({*field_names}))
     return message("unknown field {name}", name=unknown)
+
+
+def _find_sections_with(name: str, model: type[BaseModel], found_at: FieldPath) -> list[str]:
+    """Return the sections nearest to `found_at` that have this field, such as `lab`. The top level is ""."""
+    here = tuple(each for each in found_at[:-1] if isinstance(each, str))
+    sections = [path[:-1] for path in _list_fields(model) if path[-1] == name and path[:-1] != here]
+    sections = [each for each in sections if each[:1] == here[:1]] or sections
+    depth = min(map(len, sections), default=0)
+    return list(dict.fromkeys(".".join(each) for each in sections if len(each) == depth))
+
+
+def _list_fields(model: type[BaseModel], enclosing: tuple[type, ...] = ()) -> Iterator[tuple[str, ...]]:
+    """Yield the path of each field. `NAME` stands for a key that the user chooses, as in `lab.nodes.NAME.address`."""
+    for name, annotation in _field_types(model).items():
+        yield (name,)
+        section = (name, "NAME") if get_origin(annotation) in (dict, Mapping) else (name,)
+        for inner in (each for each in _models_in(annotation) if each not in enclosing):
+            yield from ((*section, *path) for path in _list_fields(inner, (*enclosing, model)))
 
 
 def _field_types(model: type[BaseModel]) -> dict[str, object]:
