@@ -156,7 +156,7 @@ def test_cancelled_run_cleans_up_and_prints_no_traceback(product: Product, fleet
 def test_engine_logs_of_a_broken_lab_are_exported(product: Product, fleet: Fleet) -> None:
     reports = f"--reports-dir={product.tmp_path}/reports0"
     run = product.start("drill", fleet.hosts_option(FULL), reports, "--scenario=full-flow", "--export=failed", "-v")
-    run.wait_until(lambda: "deploy it as stack" in run.text(), "a stack")
+    run.wait_until(lambda: "as stack test" in run.text(), "a stack")
     fleet.run_script(FULL, "docker kill $(docker ps -qf name=manager3)")
     assert run.wait() == ExitStatus.LAB_BROKE, run.text()
     (file,) = run.reports.glob("export/**/*.zip")

@@ -27,7 +27,7 @@ _CLIENT, _ALL, _NODE = message("client"), message("all managers"), message("node
 STEPS: Mapping[str, tuple[Message, Message]] = {
     "1": (_CLIENT, message("create index.html")),
     "2": (_CLIENT, message("write the compose file backup.yaml")),
-    "3": (_CLIENT, message("deploy it as stack test")),
+    "3": (_CLIENT, message("deploy the Compose file as stack test")),
     "4": (_CLIENT, message("list stacks, services and tasks; the task runs")),
     "5": (_CLIENT, message("list configs; the config exists")),
     "5b": (_NODE, message("curl localhost in the container shows the index")),

@@ -114,8 +114,9 @@ def test_every_recording_replays_to_the_end(name: str, language: str, capsys: py
         assert [each for each in text if unicodedata.east_asian_width(each) == "A"] == []
 
 
-def test_replay_list_starts_each_line_with_the_name(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main.main(["demo", "--replay", "list"]) == ExitStatus.GOOD
+@pytest.mark.parametrize("option", ["--replay=list", "--replay"])
+def test_replay_list_starts_each_line_with_the_name(option: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main.main(["demo", option]) == ExitStatus.GOOD
     assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == RECORDING_NAMES
 
 

@@ -79,7 +79,7 @@ def test_election_question_marks_the_winning_state_as_correct(name: str, winning
 
 def test_a_claim_that_varies_is_not_presented_as_a_rule() -> None:
     """R2 held in this recording, but other runs refute it, so the ending adds a caveat to that claim alone."""
-    (ending,) = pages_of_kind(RESTORE_ONE_EVENTS, PageKind.ENDING)
+    (ending,) = pages_of_kind(without_story(RESTORE_ONE_EVENTS), PageKind.ENDING)
     claims_with_caveat = [line.partition(": ")[2] for line in ending.prose if "not true in general" in line]
     assert claims_with_caveat == [all_claims()["R2"].text]
 
@@ -101,7 +101,8 @@ def test_answer_is_unknown_after_a_broken_step() -> None:
 )
 def test_explanation_is_shown_only_for_the_expected_outcome(outcome: Outcome, wording: str) -> None:
     """D6 is expected to hold, and its explanation says why it does."""
-    (ending,) = pages_of_kind(recording_with_changed_events(VerdictGiven, outcome=outcome), PageKind.ENDING)
+    events = without_story(recording_with_changed_events(VerdictGiven, outcome=outcome))
+    (ending,) = pages_of_kind(events, PageKind.ENDING)
     (summary,) = (line for line in ending.prose if all_claims()["D6"].text in line)
     assert wording in summary
     assert (narration.EXPLANATIONS["D6"] in "".join(ending.prose)) is (outcome is Outcome.HELD)
@@ -115,7 +116,7 @@ def test_claims_are_unknown_after_a_lab_failure() -> None:
 def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
     """The recording has several verdicts on R1, but only one line of all the pages mentions that claim."""
     events = recordings.load_recording("restore-some-managers-2-of-3-not-the-first-follower").events
-    pages = pages_of_kind(events, *PageKind)
+    pages = pages_of_kind(without_story(events), *PageKind)
     text = [line for page in pages for line in (*page.prose, *page.lines)]
     summaries = [line.split(":")[0] for line in text if all_claims()["R1"].text in line]
     assert summaries == ["This statement was false in this run"]

@@ -69,7 +69,7 @@ def test_unrelated_bug_is_explained_where_it_occurs_and_is_no_conclusion(outcome
 
     *steps, ending, _lesson = pages_of(README_REPLAY, with_outcome)
     assert text_of(steps).count(OVERLAY_BUG) == mentions
-    assert ending.prose[0].startswith("This statement was true in this run: Restoring only one manager")
+    assert ending.prose == ()
 
 
 def test_repeated_checks_are_folded_but_a_listing_that_differs_is_shown():

@@ -41,7 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.usage = message("{command} [SCENARIO] [--replay RUN] [options]", command=parser.prog)
     add("scenario", nargs="?", help=message("ID of a scenario to run in a lab; omit it to list them"))
     replay_help = message("replay a recording by name, scenario ID or reports directory; `list` shows the names")
-    add("--replay", metavar="RUN", help=replay_help)
+    add("--replay", metavar="RUN", nargs="?", const=LIST_ACTION, help=replay_help)
     pacing = parser.add_mutually_exclusive_group()
     add_flag(pacing, "--pace", message("wait for Enter after each page (default on a terminal)"))
     auto_help = message("advance automatically after this many seconds; 0 for no pause")
@@ -60,6 +60,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         raise UsageProblem(message("--auto {seconds}: expected 0 to 3600 seconds", seconds=arguments.auto))
     if arguments.replay == LIST_ACTION or not (arguments.replay or arguments.scenario):
         print(*(_recording_lines() if arguments.replay else align_columns(_scenario_rows(settings.provider))), sep="\n")
+        if arguments.replay:
+            sys.stdout.flush()
+            hint = message("A scenario's ID works too: swarmdrill demo --replay restore-one")
+            print(localized(hint), file=sys.stderr)  # scripts read the names from stdout
         return ExitStatus.GOOD
     recorded_run = recordings.load_recording(arguments.replay, arguments.scenario) if arguments.replay else None
     if recorded_run is None and scenario_id_of(arguments.scenario) not in builtin_titles():

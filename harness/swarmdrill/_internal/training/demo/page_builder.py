@@ -159,11 +159,12 @@ class _PageBuilder:
                 self._pending_lines += self._format_timings(event)
 
     def closing_pages(self, status: str) -> Iterator[Page]:
-        """Yield any pending output, the answers to open questions, the claims' outcomes and the story's lesson."""
+        """Yield any pending output, the answers to open questions, and the story's lesson or the claims' outcomes."""
         yield from self._flush_pending_lines()
         yield from self._quiz.close()
         lesson = self._story.lesson if self._story and self._story.ends == status else None
-        verdicts = [each for each in self._verdicts if not self._is_beside_the_story(each)]
+        # A lesson says what the claims would, in the story's own terms.
+        verdicts = [] if lesson else [each for each in self._verdicts if not self._is_beside_the_story(each)]
         summaries = summarise_claims(verdicts, self._claims, has_passed=status == "passed")
         heading = message("The drill caught the flaw.") if lesson and status == "failed" else _ENDINGS[status]
         page = Page(PageKind.ENDING, self._translate(heading), tuple(map(self._translate, summaries)))

@@ -39,7 +39,7 @@ steps:
         /root/backup.yamlがないか、nginxとコンフィグの設定がありません。
         コンフィグはSwarmのバックアップに入るデータの代表です。
   - on: manager1
-    title: {en: "deploy it as stack test", ja: "スタックtestとしてデプロイする"}
+    title: {en: "deploy the Compose file as stack test", ja: "スタックtestとしてデプロイする"}
     run: |
       docker stack ls --format '{{.Name}}' | grep -qx test
     otherwise:
