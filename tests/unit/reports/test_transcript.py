@@ -239,3 +239,10 @@ def test_writing_continues_after_the_file_was_redacted(tmp_path: Path) -> None:
     first, second = transcript.events_path.read_bytes().splitlines()
     assert first == b"{}"
     assert second.startswith(b'{"event": "Observation"')
+
+
+@pytest.mark.parametrize(("exit_status", "is_shown"), [(0, False), (1, True), (None, True)])
+def test_polling_is_in_the_transcript_only_if_it_failed(transcript, exit_status, is_shown):
+    transcript(command_event(polling=True, exit_status=exit_status))
+    assert bool(read_text_lines(transcript)) is is_shown
+    assert len(read_json_events(transcript)) == 1

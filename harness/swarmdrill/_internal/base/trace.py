@@ -207,7 +207,7 @@ def hiding_command_output() -> AbstractContextManager[None]:
 
 
 def polling() -> AbstractContextManager[None]:
-    """Mark the block's commands as swarmdrill's own reads, which the HTML report omits from passing scenarios."""
+    """Mark the block's commands as swarmdrill's own reads, which reports show only after a failure."""
     return _set_within_block(_is_polling, True)
 
 

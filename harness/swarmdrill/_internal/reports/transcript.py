@@ -1,5 +1,7 @@
 """Write the event stream to disk, for programs (`events.jsonl`) and for people (`transcript.txt`).
 
+The transcript leaves out the harness's own polling, unless it failed.
+
 `events.jsonl` has one JSON object per line, in the order of emission. Every object has
 
     event   name of the type in `base.events`: ScenarioStarted, ScenarioFinished, StepStarted, StepFinished,
@@ -93,7 +95,7 @@ class TranscriptWriter:
                 error = f": {event.error}" if event.error else ""
                 symbol = _SYMBOLS[event.status]
                 self._write_line(f"{prefix}{symbol} {event.title}   ({event.duration:.2f} s){error}")
-            case events.CommandFinished():
+            case events.CommandFinished() if not event.polling or event.exit_status != 0:
                 self._write_command(event, indent)
             case events.Observation():
                 machine = f"{event.machine}: " if event.machine else ""

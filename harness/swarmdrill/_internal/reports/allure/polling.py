@@ -1,4 +1,4 @@
-"""Omit the harness's own polling from the Allure results of tests that pass. The transcript always has it."""
+"""Omit the harness's own polling from the Allure results of tests that pass. `events.jsonl` always has it."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
