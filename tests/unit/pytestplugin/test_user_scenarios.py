@@ -3,6 +3,7 @@
 A claim is a statement that a scenario tests. D5 is a built-in one, and swarmkit#2959 is a known Docker issue.
 """
 
+import xml.etree.ElementTree as ET
 from pathlib import Path
 
 import pytest
@@ -109,8 +110,72 @@ def test_user_claims_are_checked_along_with_builtin_ones(tmp_path: Path, claims_
     (record,) = session.scenarios().values()
     assert {each["claim"]: each["outcome"] for each in record["verdicts"]} == {"OURS-1": "held", "D5": "held"}
     (result,) = session.allure_results()
-    assert "OURS-1: Our runbook" in {link["name"] for link in result["links"]}
-    assert "**OURS-1** A restore takes less than ten minutes. (Our runbook)" in result["description"]
+    assert [link["name"] for link in result["links"]] == ["OURS-1: Our runbook"]  # no page states D5
+    assert "Claims under test" not in result["description"]
+
+
+ONLY_ASSERTS = '''
+from swarmdrill.api import expect, message, scenario
+from swarmdrill._internal.procedures.copy_checks import RESTORE_CHECKS
+
+@scenario(id="good", title="Good")
+def test_good():
+    """A deleted secret is back."""
+    expect((), RESTORE_CHECKS[-1], holds=True, observed=message("3 objects"))
+
+@scenario(id="bad", title="Bad", claims=("D5",))
+def test_bad():
+    assert False
+'''
+
+
+@pytest.mark.parametrize("workers", ["-n0", "-n1"])
+def test_own_tests_conclude_with_their_subject_and_keep_the_failed_line(tmp_path: Path, workers: str) -> None:
+    session = run_scenarios(tmp_path, ONLY_ASSERTS, workers)
+    assert "Confirmed: A deleted secret is back." in session.text
+    assert "\nFAILED test_ours.py::test_bad" in session.text
+    (failed,) = (each for each in session.allure_results() if each["status"] == "failed")
+    assert "**D5** " in failed["description"]
+
+
+INTERRUPTED = """
+import os, pytest
+from swarmdrill.api import phase, scenario
+
+def reach(moment):
+    with phase("work"):
+        if os.environ["MOMENT"] == moment:
+            raise KeyboardInterrupt
+
+@pytest.fixture
+def machines():
+    reach("setup")
+    yield
+    reach("teardown")
+
+@scenario(id="stopped", title="Stopped")
+def test_stopped(machines):
+    reach("call")
+"""
+
+
+@pytest.mark.parametrize(("moment", "workers"), [("setup", 0), ("call", 0), ("teardown", 0), ("call", 1)])
+def test_interrupted_run_leaves_an_error_and_nothing_of_the_run_before(tmp_path, moment, workers):
+    (tmp_path / "reports/html").mkdir(parents=True)
+    earlier = {
+        "events.jsonl": '{"event": "',
+        "events-gw3.jsonl": '{"event": "',
+        "html/index.html": "<title>swarmdrill</title>",
+    }
+    for name, start in earlier.items():
+        (tmp_path / "reports" / name).write_text(f"{start} of yesterday")
+    session = run_scenarios(tmp_path, INTERRUPTED, f"-n{workers}", "--junitxml=out.xml", MOMENT=moment)
+    (suite,) = ET.parse(tmp_path / "out.xml").getroot()
+    (case,) = suite
+    assert (suite.get("tests"), suite.get("errors")) == ("1", "1")
+    assert (case.get("name"), case.find("error").get("message")) == ("test_stopped", "interrupted")
+    assert workers or " s interrupted\n" in session.text
+    assert [each for each in session.reports.rglob("*.*") if b"of yesterday" in each.read_bytes()] == []
 
 
 @pytest.mark.parametrize("source", ["option", "ini file", "workers"])

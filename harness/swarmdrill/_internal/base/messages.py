@@ -128,6 +128,8 @@ def message_from_error(error: BaseException) -> Message:
 
 def summarize_error(error: BaseException) -> Message:
     """Return an error as one line: its message if it has one, else its first line, else its type."""
+    if isinstance(error, KeyboardInterrupt):
+        return INTERRUPTED
     summary = getattr(error, "message", None)
     if isinstance(summary, Message) and summary and "\n" not in summary:
         return summary
@@ -214,3 +216,4 @@ def _from_json(value: Any) -> Value:
 
 
 NO_MESSAGE = Message("", {})  # for example, the error of a step that succeeded
+INTERRUPTED = message("interrupted")

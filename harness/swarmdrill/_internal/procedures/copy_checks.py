@@ -27,6 +27,9 @@ from swarmdrill._internal.procedures.object_listing import ObjectListing
 # Claim D1 (docs/claims.md): a backup brings back the swarm's state. A failed full restore refutes this claim, provided
 # that the running scenario declares that it tests D1.
 RESTORE_CLAIMS = ("D1",)
+_BACKUPS_ARE_USABLE = message("inspection found nothing in the backups that prevents a restore")
+_STATE_MATCHES = message("the restored state matches the backups")
+RESTORE_CHECKS = (_BACKUPS_ARE_USABLE, _STATE_MATCHES)  # what a procedure checks by itself, in any test
 
 
 def read_backup_from(directory: str, machines: Sequence[Machine]) -> Backup:
@@ -46,7 +49,7 @@ def expect_restored_objects(leader: Machine, backups: Collection[Inspection]) ->
     cold_copies = [each for each in backups if not each.hot]
     reasons = [message("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in cold_copies if each.fatal]
     _record_verdict(
-        message("inspection found nothing in the backups that prevents a restore"),
+        _BACKUPS_ARE_USABLE,
         holds=not reasons,
         observed=join_messages(reasons, if_empty=message("no problems found")),
     )
@@ -58,7 +61,7 @@ def expect_restored_objects(leader: Machine, backups: Collection[Inspection]) ->
         return
     object_count, differences = _wait_for_objects(leader, expected)
     observed = join_messages(differences, if_empty=message("{number} objects", number=object_count))
-    _record_verdict(message("the restored state matches the backups"), holds=not differences, observed=observed)
+    _record_verdict(_STATE_MATCHES, holds=not differences, observed=observed)
 
 
 def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing]) -> tuple[int, Sequence[Message]]:
@@ -79,7 +82,7 @@ def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing])
         return NotYet(join_messages(differences)) if differences else Done(None)
 
     try:
-        leader.engine.wait(message("the restored state matches the backups"), poll_match, seconds=READY_SECONDS)
+        leader.engine.wait(_STATE_MATCHES, poll_match, seconds=READY_SECONDS)
     except ConditionNotMet:
         if not comparisons:
             raise

@@ -6,6 +6,7 @@ from typing import Any, TextIO
 
 import pytest
 
+from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.pytestplugin.jobs.channel import job_of
@@ -79,4 +80,8 @@ class BriefOutput:
         option = self._config.option
         if option.tbstyle == "auto" and all(collected_name(self._config, report.nodeid) for report in failures):
             option.tbstyle = "no"
-            reporter.reportchars = reporter.reportchars.replace("f", "")  # omit failures from the short summary too
+            # swarmdrill's summary lists the failures too, but users look for their own tests' FAILED lines.
+            built_in = locations.scenarios_directory()
+            files = (self._config.rootpath / report.location[0] for report in failures)
+            if job_of(self._config) or all(each.resolve().is_relative_to(built_in.resolve()) for each in files):
+                reporter.reportchars = reporter.reportchars.replace("f", "")

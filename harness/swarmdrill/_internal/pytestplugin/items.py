@@ -5,7 +5,7 @@ A trial is one repetition under `--repeat`, a case is one parameter set, and a s
 
 import dataclasses
 import re
-from inspect import signature
+from inspect import cleandoc, signature
 from typing import Any
 
 import pytest
@@ -36,6 +36,10 @@ def title_of(item: pytest.Item) -> Message:
     info, case = scenario_info_of(item), case_of(item)
     title = info.title if info else quoted(item.name)
     return message("{title}: {case}", title=title, case=case) if case else title
+
+
+def docstring_of(item: pytest.Item) -> str:
+    return cleandoc(item.function.__doc__ or "") if isinstance(item, pytest.Function) else ""
 
 
 def case_of(item: pytest.Item) -> str:

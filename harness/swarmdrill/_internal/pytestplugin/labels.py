@@ -38,9 +38,19 @@ class AllureLabels:
             title = items.title_of(item)
             title = message("{title}, trial {trial}", title=title, trial=trial) if trial else title
             allure.dynamic.title(localized(title))
-            allure.dynamic.description(_markdown_description(item, checked_claims))
+            allure.dynamic.description(items.docstring_of(item))
             _set_history_id(info.id, item)
             _name_function_parameters(item)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, Any]:
+        """Spell out the claims of a scenario that failed, because its error names them only by ID."""
+        report = yield
+        if report.when == "call" and report.failed and (ids := items.claims_of(item)):
+            heading = localized(message("Claims under test (the steps show whether each one held):"))
+            texts = [f"**{id_}** {localized(from_stored_text(claims.get_claim(id_).text))}" for id_ in ids]
+            allure.dynamic.description("\n\n".join([items.docstring_of(item), heading, *texts]))
+        return report
 
     def _set_labels(self, item: pytest.Item, info: ScenarioInfo, checked_claims: list[claims.Claim]) -> None:
         allure.dynamic.parameter("provider", self._settings.provider)
@@ -56,7 +66,8 @@ class AllureLabels:
         for claim in checked_claims:
             allure.dynamic.feature(f"{claim.id} {claim.text.split('.')[0]}")
             allure.dynamic.tag(claim.id)
-            allure.dynamic.link(claim.url, name=f"{claim.id}: {claim.source}")
+            if claim.is_published and not claim.mended:  # most scenarios only watch for a `mended` bug
+                allure.dynamic.link(claim.url, name=f"{claim.id}: {claim.source}")
 
 
 def _set_history_id(id_: str, item: pytest.Item) -> None:
@@ -65,17 +76,6 @@ def _set_history_id(id_: str, item: pytest.Item) -> None:
     result = listener.allure_logger.get_test(None)
     result.fullName = f"swarmdrill#{id_}"
     result.testCaseId = md5(result.fullName.encode(), usedforsecurity=False).hexdigest()
-
-
-def _markdown_description(item: pytest.Item, checked_claims: list[claims.Claim]) -> str:
-    docstring = getattr(getattr(item, "function", None), "__doc__", None) or ""
-    paragraphs = [inspect.cleandoc(docstring)]
-    if checked_claims:
-        paragraphs.append(localized(message("Claims under test (the steps show whether each one held):")))
-    paragraphs += [
-        f"**{claim.id}** {localized(from_stored_text(claim.text))} ({claim.source})" for claim in checked_claims
-    ]
-    return "\n\n".join(paragraphs)
 
 
 def _name_function_parameters(item: pytest.Item) -> None:

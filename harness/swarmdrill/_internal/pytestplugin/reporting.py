@@ -68,6 +68,7 @@ class Reporting:
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._run_file = RunFile(config, settings, self._profile)
         self._has_summary = self._has_started = False  # the final results are saved; any scenario has begun
+        self._is_summarizing = False  # pytest is printing its list of failures
         self.result_collector = ResultCollector()  # collects each scenario's results from its events
         # The reports of running scenarios, by phase. The key includes the worker, since two may run the same node id.
         self._pending_reports: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
@@ -129,6 +130,10 @@ class Reporting:
         """Replace the last run's files, now that the host check has passed."""
         if not self._worker_id:
             owned_files.remove_last_run(self._settings.reports_dir, self._own_results_dir)
+            owned_files.remove_page(self._settings.reports_dir)
+            last_junit.remove(self._config)
+            class_name_of = job_junit.class_name_of if job_of(self._config) else None
+            self._config.pluginmanager.register(last_junit.InterruptedCases(self._config, class_name_of))
             if self._own_results_dir is not None:
                 session.mark_results_dir(self._own_results_dir)
             self._earlier_results = owned_files.existing_results(Path(self._config.option.allure_report_dir))
@@ -179,7 +184,8 @@ class Reporting:
             return "broken", "", "BROKEN"
         # Count a scenario once, not for a setup or teardown that passed. `pytest_runtest_logreport` prints the result.
         is_counted = report.failed or report.when == "call" or report.skipped
-        return (report.outcome if is_counted else "", "", "")
+        word = report.outcome.upper() if self._is_summarizing else ""
+        return (report.outcome if is_counted else "", "", word)
 
     def pytest_runtest_logreport(self, report: Any) -> None:
         """Combine the reports of a scenario's setup, call and teardown into one record, and print it as one line."""
@@ -279,6 +285,7 @@ class Reporting:
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_terminal_summary(self, terminalreporter: Any) -> Generator[None, Any, Any]:
         """End the output, after pytest's own list of failures."""
+        self._is_summarizing = True
         result = yield
         if not self._worker_id:
             self._finish_run(terminalreporter)

@@ -146,8 +146,8 @@ def _with_repairs(answer: Message, trials: Sequence[ScenarioRecord]) -> Message:
     if not repaired:
         return answer
     return message(
-        "{answer} But Docker hit a known bug ({issues:,}), and the lab repaired it. In production you would have "
-        "to: see docs/runbook.md.",
+        "{answer} Docker also hit a known bug ({issues:,}), which the lab repaired. To repair it in production, see "
+        "docs/runbook.md.",
         answer=answer,
         issues=sorted(repaired),
     )

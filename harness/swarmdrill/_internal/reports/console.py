@@ -8,7 +8,7 @@ from typing import TextIO
 
 from swarmdrill._internal.base import events
 from swarmdrill._internal.base.languages import current_language, translated
-from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.base.messages import INTERRUPTED, NO_MESSAGE, Message, message
 from swarmdrill._internal.base.output import ASCII_MARKS
 from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.base.text import display_width, strip_terminal_codes, truncate_to_width, wrap_to_width
@@ -114,6 +114,8 @@ class Console:
         self._last_error = event.error
         indent = "  " * self._count_enclosing_phases(event.step)  # `step` is the id of the enclosing step
         status_note = f" {self._render(_STATUS_NOTES[event.status])}" if event.status in _STATUS_NOTES else ""
+        if event.error == INTERRUPTED:  # the lab did not break
+            status_note, error = f" {self._render(INTERRUPTED)}", ""
         self._print_line(f"{indent}{symbol} {self._render(event.title)}  {event.duration:.1f} s{status_note}{error}")
 
     def _on_verdict(self, event: events.VerdictGiven) -> None:

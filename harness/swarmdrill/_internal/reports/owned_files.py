@@ -130,6 +130,11 @@ def remove_test_reports(reports: Path) -> None:
     if _is_own_results_dir(results):
         for path in existing_results(results):  # keeps the `SESSION_FILES`, whose categories mark the directory as ours
             path.unlink()
+    remove_page(reports)
+
+
+def remove_page(reports: Path) -> None:
+    """Remove the last run's HTML report, which would otherwise outlast a run that ends without one."""
     page = reports / "html" / "index.html"
     if _REPORT_TITLE.search(_read_head(page)):
         page.unlink()

@@ -1,6 +1,10 @@
-"""Preserve the last run's JUnit file when a session that was meant to run scenarios runs nothing."""
+"""Adjust pytest's JUnit file: keep the last one if no scenario runs, and correct the cases of this run."""
 
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
+from xml.etree.ElementTree import Element
 
 import pytest
 
@@ -41,6 +45,47 @@ def set_class_name(config: pytest.Config, report: pytest.TestReport, name: str) 
     """Set the class name of a report's test case, which pytest would derive from the path of its file."""
     if (junit := _junit_writer(config)) is not None:
         junit.node_reporter(report).add_attribute("classname", name)
+
+
+class InterruptedCases:
+    """The plugin that gives each unfinished test an error. pytest would omit its case, or write it as passed."""
+
+    def __init__(self, config: pytest.Config, class_name_of: Callable[[str], str] | None = None) -> None:
+        self._config = config
+        self._class_name_of = class_name_of
+        self._last_reports: dict[str, pytest.TestReport] = {}  # of the unfinished tests, by node id
+
+    def pytest_runtest_logstart(self, nodeid: str, location: tuple[str, int | None, str]) -> None:
+        # A test that is interrupted while its lab boots has no report of its own.
+        self._last_reports[nodeid] = pytest.TestReport(nodeid, location, {}, "passed", None, "setup")
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if report.passed and report.when != "teardown":
+            self._last_reports[report.nodeid] = report
+        else:
+            self._last_reports.pop(report.nodeid, None)
+
+    @pytest.hookimpl(tryfirst=True)  # before pytest writes the file
+    def pytest_sessionfinish(self) -> None:
+        if (junit := _junit_writer(self._config)) is None:
+            return
+        for report in self._last_reports.values():
+            case = junit.node_reporter(report)
+            case.record_testreport(report)
+            case.append(Element("error", message="interrupted"))
+            if report.when == "call":  # pytest has counted it already
+                junit.stats["passed"] -= 1
+            if self._class_name_of:
+                case.add_attribute("classname", self._class_name_of(report.nodeid))
+
+
+def remove(config: pytest.Config) -> None:
+    """Remove the file that this session will overwrite at its end, so that a killed run leaves no earlier result."""
+    if (junit := _junit_writer(config)) is not None:
+        file = Path(junit.logfile)
+        if file.is_file() and not file.is_symlink():
+            with suppress(OSError):  # it may be a mount point
+                file.unlink()
 
 
 def preserve_if_drill_requested(config: pytest.Config) -> None:

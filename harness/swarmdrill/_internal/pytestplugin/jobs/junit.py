@@ -30,5 +30,8 @@ class ClassNames:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        file = PurePosixPath(report.nodeid.partition("::")[0])
-        last_junit.set_class_name(self._config, report, f"swarmdrill.{file.stem}")
+        last_junit.set_class_name(self._config, report, class_name_of(report.nodeid))
+
+
+def class_name_of(nodeid: str) -> str:
+    return f"swarmdrill.{PurePosixPath(nodeid.partition('::')[0]).stem}"

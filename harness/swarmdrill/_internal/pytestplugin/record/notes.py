@@ -11,14 +11,17 @@ from typing import Any
 import pytest
 from pydantic import TypeAdapter
 
-from swarmdrill._internal.base.events import Event, LogsCompared, Timed, TrialObserved, VerdictGiven
+from swarmdrill._internal.base.events import Event, LogsCompared, Outcome, Timed, TrialObserved, VerdictGiven
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.plugins import WORKER_HOST_KEY
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.serialization import extract_messages, restore_messages, sanitize_json
 from swarmdrill._internal.base.statistics import Trial
+from swarmdrill._internal.base.text import collapse_whitespace
 from swarmdrill._internal.base.trace import first_error_line, step_status_for_error
+from swarmdrill._internal.procedures.copy_checks import RESTORE_CHECKS
 from swarmdrill._internal.pytestplugin import items, session
+from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 from swarmdrill._internal.pytestplugin.session import RAN_TO_END, settings_of
 from swarmdrill._internal.reports.conclusions import NO_CLAIM
 from swarmdrill._internal.reports.log_history import format_log_table
@@ -75,6 +78,8 @@ class ResultCollector:
             if report.failed:
                 notes["status"] = step_status_for_error(call.excinfo.value).value
         if report.when == "call":
+            if report.passed:
+                self._conclude_with_own_subject(item)
             notes["through"] = item.stash.get(RAN_TO_END, False)  # whether it reached all its verdicts
             notes["waited"] = self._docker_time.pop_seconds(call.start, call.stop)  # seconds in commands and waits
             setattr(report, TABLE_ATTRIBUTE, sanitize_json(self._table))
@@ -87,6 +92,15 @@ class ResultCollector:
             self._verdicts, self._trial, self._timings, self._table = [], None, [], []
         setattr(report, NOTES_ATTRIBUTE, sanitize_json(notes))
         setattr(report, _MESSAGE_KEYS_ATTRIBUTE, extract_messages(notes))
+
+    def _conclude_with_own_subject(self, item: pytest.Item) -> None:
+        """Let a passed test that has only `assert` statements conclude with its docstring, if it has one."""
+        if self._trial or any(each.claim != NO_CLAIM or each.expected not in RESTORE_CHECKS for each in self._verdicts):
+            return
+        self._verdicts = []
+        subject = collapse_whitespace(items.docstring_of(item).partition("\n\n")[0]).removesuffix(".")
+        if subject and not job_of(item.config):
+            self._verdicts.append(Verdict(NO_CLAIM, Outcome.HELD, expected=subject, observed="", text=""))
 
     def failure_attributes(self, item: pytest.Item, verdict: VerdictGiven) -> dict[str, Any]:
         """Return report attributes that fail the scenario with `verdict`, for use if the scenario never finishes."""

@@ -62,6 +62,7 @@ class Claim:
     out_of_reach: str = ""
     mended: bool = False
     written: Provenance = field(default_factory=Provenance)
+    is_published: bool = True
 
     def expected_outcome(self, engine: str) -> Outcome:
         return self.expected_on.get(engine, self.expected)
@@ -77,6 +78,7 @@ class _Source:
 
     title: NonEmpty
     url: NonEmpty
+    published: bool = True  # False if the page at `url` is only related, and does not state the claims
 
 
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
@@ -175,6 +177,7 @@ def read_claim(
         text=parsed.text,
         source=source.title,
         url=source.url,
+        is_published=source.published,
         kind=parsed.kind,
         expected=Outcome(parsed.expected),
         expected_on={engine: Outcome(outcome) for engine, outcome in parsed.expected_on.items()},
