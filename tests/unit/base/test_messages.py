@@ -184,3 +184,8 @@ class TestRedaction:
 
     def test_key_is_redacted(self) -> None:
         assert SECRET not in Message(SECRET, {}).redacted().key
+
+
+def test_a_name_is_one_printable_line_but_other_text_keeps_its_lines() -> None:
+    text = message("{services:,}: {output}", services=["we\nb\x1b[2J", "店\u3000舗"], output="one\ntwo")
+    assert text == "we\\nb\\x1b[2J, 店\u3000舗: one\ntwo"

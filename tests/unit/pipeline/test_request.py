@@ -68,6 +68,8 @@ class TestDrill:
             ("timeout: 2m", "timeout: 0s", ":8:14: backup.0.timeout: a timeout must be above zero"),
             ("timeout:", "timeuot:", ":8:14: unknown field timeuot; did you mean timeout?"),
             ("version: 1", "version: 3", ":1:10: version: Input should be 1 or 2"),
+            ("timeout:", "shares:", ":8:13: shares belongs under lab"),
+            ("timeout:", "probes:", ":8:13: probes belongs at the top level"),
             ("stack: compose.yaml", "stack: other.yaml", ":2:8: there is no"),
             ("stack: compose.yaml\n", "", ":1:1: no stack is named"),
             ("stack-removed, ", "earthquake, ", ":11:13: disasters.0: choose stack-removed"),

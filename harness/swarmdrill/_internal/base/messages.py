@@ -22,7 +22,7 @@ from enum import StrEnum
 from typing import Any, NamedTuple, Protocol, TypeAlias, runtime_checkable
 
 from swarmdrill._internal.base.redaction import redact
-from swarmdrill._internal.base.text import strip_terminal_codes
+from swarmdrill._internal.base.text import escape_unprintable, strip_terminal_codes
 
 
 class ListStyle(NamedTuple):
@@ -48,6 +48,12 @@ class Named(Protocol):
 
 Value: TypeAlias = "str | int | float | Message | tuple[Value, ...]"
 Argument: TypeAlias = "str | int | float | os.PathLike[str] | BaseException | Named | Iterable[Argument]"
+# These placeholders and their plurals hold names, which may come from a user's file. Each becomes one printable line.
+_NAME_KINDS = (
+    *("name", "id", "field", "key", "file", "path", "object", "stack", "node", "host", "hostname"),
+    *("service", "image", "network", "volume", "store", "constraint"),
+)
+_NAME_PLACEHOLDERS = frozenset(kind + ending for kind in _NAME_KINDS for ending in ("", "s"))
 
 
 class Message(str):
@@ -85,7 +91,8 @@ def message(key: str, /, **args: Argument) -> Message:
     """
     if unused := args.keys() - placeholders(key):
         raise ValueError(f"no placeholder for {', '.join(sorted(unused))} in {key!r}")
-    return Message(key, {name: _to_value(argument) for name, argument in args.items()})
+    values = {name: _to_value(argument) for name, argument in args.items()}
+    return Message(key, values | {name: _as_one_line(values[name]) for name in values.keys() & _NAME_PLACEHOLDERS})
 
 
 def quoted(text: str) -> Message:
@@ -192,6 +199,12 @@ def _to_value(argument: Argument) -> Value:
     if isinstance(argument, Named):
         return str(argument.name)
     raise TypeError(f"unsupported message argument: {argument!r}")
+
+
+def _as_one_line(value: Value) -> Value:
+    if isinstance(value, tuple):
+        return tuple(map(_as_one_line, value))
+    return escape_unprintable(value) if isinstance(value, str) and not isinstance(value, Message) else value
 
 
 def _redacted(value: Value) -> Value:

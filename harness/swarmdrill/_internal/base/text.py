@@ -14,6 +14,8 @@ _TERMINAL_CODE = re.compile(
     r"|\x1b[()][0-~]|\x1b[78=>M]"  # a character set; the saved cursor, the keypad's mode, a line up
 )
 _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
+# Control characters, line separators, and the marks that reverse the direction of text.
+_UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 _CARRIAGE_RETURN = re.compile(r"\r+\n?")
 
 
@@ -51,6 +53,11 @@ def wrap_to_width(text: str, width: int) -> list[str]:
 
 def collapse_whitespace(text: str) -> str:
     return " ".join(text.split())
+
+
+def escape_unprintable(name: str) -> str:
+    r"""Return a name as one printable line, with escapes such as `\n` that show its owner what to correct."""
+    return _UNPRINTABLE.sub(lambda match: match[0].encode("unicode_escape").decode(), name)
 
 
 def strip_terminal_codes(text: str) -> str:

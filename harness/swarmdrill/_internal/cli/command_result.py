@@ -17,6 +17,7 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message, message_from_error
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.settings import Settings, process_environment
+from swarmdrill._internal.base.text import escape_unprintable
 from swarmdrill._internal.cli.option_types import add_flag
 from swarmdrill._internal.reports import markdown
 
@@ -43,8 +44,9 @@ class CommandResult:
     def as_text(self) -> str:
         """Return the verdict's line, which scripts read, before and after the indented rows."""
         rows = (line.lstrip() for answer in (*self.answers, *self.job_answers) for line in answer.format())
-        text = "\n  ".join(map(localized, (self.verdict, *self.reasons, *rows)))
-        return redact(f"{text}\n{localized(self.verdict)}" if self.answers or self.job_answers else text)
+        verdict = escape_unprintable(localized(self.verdict).strip())
+        text = "\n  ".join((verdict, *map(localized, (*self.reasons, *rows))))
+        return redact(f"{text}\n{verdict}" if self.answers or self.job_answers else text)
 
     def as_markdown(self) -> str:
         """Return the verdict as a heading, the reasons and rows as lists, and the details folded away."""

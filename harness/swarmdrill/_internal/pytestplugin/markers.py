@@ -17,6 +17,7 @@ import pytest
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quoted
+from swarmdrill._internal.base.text import collapse_whitespace, escape_unprintable
 
 if TYPE_CHECKING:
     from _pytest.mark import ParameterSet
@@ -141,7 +142,7 @@ def scenario(
         raise collection_error(_caller_location(), problem)
     info = ScenarioInfo(
         id=id,
-        title=quoted(title),
+        title=quoted(title if title.isprintable() else escape_unprintable(collapse_whitespace(title))),
         claims=_as_tuple(claims),
         needs=_as_tuple(needs),
         shape=shape or Shape(),

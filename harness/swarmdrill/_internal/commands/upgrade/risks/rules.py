@@ -12,6 +12,7 @@ from typing import Any
 from swarmdrill._internal.base.documents.text_file import load_toml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.text import collapse_whitespace, escape_unprintable
 from swarmdrill._internal.commands.upgrade.risks import subjects
 from swarmdrill._internal.commands.upgrade.risks.fields import FIELD_ROOTS, is_field_path, require_known_field
 from swarmdrill._internal.commands.upgrade.risks.patterns import (
@@ -170,7 +171,7 @@ def _parse_text(table: Mapping[str, object], key: str) -> str:
         raise UsageProblem(message("{field} is missing", field=key))
     if not isinstance(value, str):
         raise _wrong_value_error(key, message("a string"))
-    return " ".join(value.split())
+    return escape_unprintable(collapse_whitespace(value))
 
 
 def _parse_condition(field: str, value: object, kind: str) -> Condition:
