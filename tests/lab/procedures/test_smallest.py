@@ -47,6 +47,17 @@ restore:
 REDEPLOY = (
     "  - run: docker swarm init --advertise-addr=127.0.0.1 && docker stack deploy -c /srv/backup/compose.yaml app\n"
 )
+# Tasks start on the worker, whose upgrade lasts long enough for Swarm to move them.
+MOVE_FROM_WORKER = r"""
+prepare: [{run: docker node update --availability=pause manager1}]
+data:
+  seed:
+    - run: docker node update --availability=active manager1
+    - on: worker1
+      run: |
+        hook=/etc/apt/apt.conf.d/slow
+        echo "DPkg::Pre-Invoke {\"rm -f $hook; systemctl stop docker.socket docker; sleep 20\";};" > $hook
+"""
 
 
 def write_stack(directory: Path) -> Path:
@@ -83,16 +94,23 @@ def test_upgrade_of_one_manager_and_one_worker_is_a_go_and_leaks_no_password(pro
     compose, drill = examples / "stack" / "compose.yaml", examples / "document" / "drill.yaml"
     stack = yaml.safe_load(compose.read_bytes())
     stack["services"]["web"] |= SERVICE_SETTINGS
-    compose.write_text(json.dumps(stack))
+    stack["services"]["files"] = {"image": "nginx", "volumes": ["uploads:/uploads"], "networks": ["front"]}
+    compose.write_text(json.dumps({**stack, "volumes": {"uploads": {}}}))
+    drill.write_text(drill.read_text() + MOVE_FROM_WORKER)
     options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", "--managers=1", "--workers=1", f"--drill={drill}")
-    run_without_leak(product, "upgrade", *options, reports=reports)
+    process = run_without_leak(product, "upgrade", *options, reports=reports)
+    first_warning = process.stdout.partition("  Warn  ")[2]
+    assert first_warning.startswith("app_files left volume app_uploads behind on worker1 in step 2"), process.stdout
     report = json.loads((reports / "upgrade.json").read_bytes())
     # `way_back` lists the tested rollbacks: a downgrade alone, and a downgrade with a restore.
     assert [(rollback["way"], rollback["works"]) for rollback in report["way_back"]] == [
         ("engines", True),
         ("backup", True),
     ]
-    assert report["services"] == [{"name": "app_web", "before": "2/2", "after": "2/2", "ok": True}]
+    assert report["services"] == [
+        {"name": "app_files", "before": "1/1", "after": "1/1", "ok": True},
+        {"name": "app_web", "before": "2/2", "after": "2/2", "ok": True},
+    ]
     (recording,) = read_recordings((reports / OBSERVATIONS_FILE).read_bytes())
     # At every check, full-size packets from both nodes crossed the overlay network.
     for checkpoint in recording.checkpoints:

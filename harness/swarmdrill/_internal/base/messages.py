@@ -50,7 +50,7 @@ Value: TypeAlias = "str | int | float | Message | tuple[Value, ...]"
 Argument: TypeAlias = "str | int | float | os.PathLike[str] | BaseException | Named | Iterable[Argument]"
 # These placeholders and their plurals hold names, which may come from a user's file. Each becomes one printable line.
 _NAME_KINDS = (
-    *("name", "id", "field", "key", "file", "path", "object", "stack", "node", "host", "hostname"),
+    *("name", "id", "field", "key", "file", "path", "object", "stack", "node", "member", "host", "hostname"),
     *("service", "image", "network", "volume", "store", "constraint"),
 )
 _NAME_PLACEHOLDERS = frozenset(kind + ending for kind in _NAME_KINDS for ending in ("", "s"))
