@@ -30,6 +30,7 @@ from swarmdrill._internal.pipeline.proof_rule import find_acceptance_errors, war
 from swarmdrill._internal.pipeline.request.doubtful_values import find_doubtful_values
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill, Step
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
+from swarmdrill._internal.pipeline.request.file_sizes import require_copyable_size
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
 from swarmdrill._internal.pipeline.service_step_checks import find_service_step_errors
 from swarmdrill._internal.pipeline.share_checks import find_share_errors, find_unused_shares
@@ -91,6 +92,7 @@ def check_drill(
     provider = registry.selected_provider(settings)
     with result.collect_problems():
         drill.require_files()
+        require_copyable_size(map(drill.resolve_path, spec.carry))
     for entry in spec.all_stacks:  # skip those with a missing file, which `require_files` has reported
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():

@@ -7,6 +7,7 @@ from swarmdrill._internal.backup.inspector.archives import find_archive_damage
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.host.saved_images import explain_missing_layers
+from swarmdrill._internal.pipeline.request.file_sizes import require_copyable_size
 
 
 def require_loadable(archives: Iterable[Path]) -> None:
@@ -15,6 +16,7 @@ def require_loadable(archives: Iterable[Path]) -> None:
     This is checked early because `docker load` reports `unexpected EOF` both for such a file and for a dead engine.
     """
     for archive in archives:
+        require_copyable_size([archive])
         if why := find_archive_damage(archive):
             raise UsageProblem(message("{file} cannot be loaded: {why}", file=archive, why=why))
         if problem := explain_missing_layers(archive, str(archive)):

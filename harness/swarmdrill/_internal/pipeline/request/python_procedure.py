@@ -11,6 +11,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
+from swarmdrill._internal.pipeline.request.file_sizes import require_text_size
 
 
 class ProcedureClass(Protocol):
@@ -62,6 +63,7 @@ def required_capabilities(procedure: ProcedureClass | None) -> Sequence[str]:
 def _load_from_file(path: Path, class_name: str) -> ProcedureClass:
     if path.suffix != ".py" or not path.is_file():
         raise UsageProblem(message("there is no Python file {file}", file=path))
+    require_text_size(path)
     module = sys.modules[f"drilled_{path.stem}"] = ModuleType(f"drilled_{path.stem}")
     module.__file__ = str(path)
     try:

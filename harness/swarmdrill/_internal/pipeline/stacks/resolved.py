@@ -19,6 +19,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.lab.machines import hosts
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, expand_port_entry
+from swarmdrill._internal.pipeline.request.file_sizes import require_text_size
 from swarmdrill._internal.pipeline.request.variables import FREE_TEXT_KEYS, choose_placeholders, find_uses, interpolate
 
 Model = dict[str, Any]  # a stack, or a part of one, as parsed YAML
@@ -107,7 +108,7 @@ def _locate(sources: Sequence[YamlFile], key_path: KeyPath, problem: Message) ->
 def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Model | None:
     """Return the model from `docker stack config`; None if the client lacks it. Raises UsageProblem if it fails."""
     directory = sources[0].path.parent
-    absent_env_files = [_find_absent_env_files(each, variables, directory) for each in sources]  # one dict per source
+    absent_env_files = [_check_env_files(each, variables, directory) for each in sources]  # one dict per source
     if Path(hosts.host_without_engine().client).is_absolute():  # a Docker CLI was found
         # Docker reads env files at once, so /dev/null stands in for the absent ones, which the lab supplies later.
         texts = [
@@ -151,13 +152,20 @@ def _run_stack_config(
         )
 
 
-def _find_absent_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
-    """Return the paths of the missing files under `services.NAME.env_file`, by key path."""
+def _check_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
+    """Return the paths of the missing files under `services.NAME.env_file`, by key path.
+
+    Raises UsageProblem if one of the others is too large.
+    """
     paths = {}
     for key_path, text in source.texts.items():  # each scalar value, as written
         match key_path:
             case ("services", _, "env_file", *_):
                 paths[key_path] = _absolute_path(interpolate(text, variables), directory)
+                try:
+                    require_text_size(Path(paths[key_path]))
+                except UsageProblem as problem:
+                    raise source.error_at(key_path, problem.message) from None
     return {key_path: path for key_path, path in paths.items() if not Path(path).is_file()}
 
 
