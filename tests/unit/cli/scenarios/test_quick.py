@@ -97,7 +97,7 @@ def test_conclusion_says_when_the_lab_repaired_docker(bug):
     verdicts = (Verdict(claim="libnetwork#1765", outcome=bug, expected="", observed=""), *record.verdicts)
     (_, answer), _ = quick.conclusions([replace(record, verdicts=verdicts)])
     assert answer.startswith("Yes.")
-    assert ("(libnetwork#1765), and the lab repaired it" in answer) is (bug is Outcome.HELD)
+    assert ("(libnetwork#1765), which the lab repaired" in answer) is (bug is Outcome.HELD)
 
 
 @pytest.mark.parametrize(("words", "is_refused"), [(["my.yaml"], True), (["--ignore", "my.yaml"], False)])
