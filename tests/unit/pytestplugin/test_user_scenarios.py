@@ -157,9 +157,14 @@ def machines():
 def test_stopped(machines):
     reach("call")
 """
+INTERRUPTS_CONTROLLER = """
+def pytest_runtest_logreport(report):
+    if hasattr(report, "node"):
+        raise KeyboardInterrupt
+"""
 
 
-@pytest.mark.parametrize(("moment", "workers"), [("setup", 0), ("call", 0), ("teardown", 0), ("call", 1)])
+@pytest.mark.parametrize(("moment", "workers"), [("setup", 0), ("call", 0), ("teardown", 0), ("in the controller", 1)])
 def test_interrupted_run_leaves_an_error_and_nothing_of_the_run_before(tmp_path, moment, workers):
     (tmp_path / "reports/html").mkdir(parents=True)
     earlier = {
@@ -169,7 +174,8 @@ def test_interrupted_run_leaves_an_error_and_nothing_of_the_run_before(tmp_path,
     }
     for name, start in earlier.items():
         (tmp_path / "reports" / name).write_text(f"{start} of yesterday")
-    session = run_scenarios(tmp_path, INTERRUPTED, f"-n{workers}", "--junitxml=out.xml", MOMENT=moment)
+    (tmp_path / "stop.py").write_text(INTERRUPTS_CONTROLLER)
+    session = run_scenarios(tmp_path, INTERRUPTED, "-pstop", f"-n{workers}", "--junitxml=out.xml", MOMENT=moment)
     (suite,) = ET.parse(tmp_path / "out.xml").getroot()
     (case,) = suite
     assert (suite.get("tests"), suite.get("errors")) == ("1", "1")

@@ -127,3 +127,9 @@ class TestAsk:
         bound_sockets[0].close()
         engine.close()
         assert list(long_directory.iterdir()) == []
+
+
+def test_documents_of_python_on_whales_are_not_recorded(install_program, engine, command_events):
+    install_program("docker", """echo '[{"ID": "a", "Spec": {"Labels": {"auth": "hunter2"}}}]'""")
+    assert engine.ask(lambda docker: docker.service.inspect("web").spec.labels) == {"auth": "hunter2"}
+    assert {each.stdout for each in command_events} == {"55 characters, not shown"}

@@ -12,6 +12,7 @@ from fakes.drilled.upgrades import decide_outcome, successful_upgrade
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import mixed_versions
+from swarmdrill._internal.commands.upgrade.report.answer import build_answer
 from swarmdrill._internal.lab.swarm.replies import classify_reply
 
 # A task's error in a known Docker race, which does not count against the upgrade.
@@ -47,7 +48,12 @@ def test_a_paused_update_is_reported_with_the_task_error_and_the_drill_goes_on()
     # The task error is a known race, so an otherwise successful upgrade with these calls is still a GO.
     upgrade = successful_upgrade()
     upgrade.steps[-1] = replace(upgrade.steps[-1], calls=calls)
-    assert decide_outcome(upgrade).verdict == "go"
+    upgrade.notes.docker_failures.append(failed_call.problem)
+    outcome = decide_outcome(upgrade)
+    assert outcome.verdict == "go"
+    lines = build_answer(outcome).format()
+    (warning,) = (line for line in lines if KNOWN_RACE_ERROR in line or failed_call.name in line)
+    assert "It does not count, because" in warning
 
 
 @pytest.mark.parametrize(("error", "failed"), [(None, []), (ConditionNotMet(message("timeout")), ["promote"])])
