@@ -1,4 +1,4 @@
-"""Boot a lab with one manager in this process, for tests that examine a node."""
+"""Boot a lab in this process, for tests that examine a node."""
 
 import os
 from collections.abc import Iterator
@@ -21,9 +21,10 @@ def booted_node(provider: str, engine: str = "") -> Iterator[Machine]:
 
 
 @contextmanager
-def booted_cluster(provider: str, engine: str = "", workers: int = 0) -> Iterator[Cluster]:
-    """Yield a cluster of one such node, and any workers. It is removed on exit."""
-    options = {"provider": provider, "managers": "1", "workers": str(workers), **({"engine": engine} if engine else {})}
+def booted_cluster(provider: str, engine: str = "", workers: int = 0, managers: int = 1) -> Iterator[Cluster]:
+    """Yield a cluster of such nodes. It is removed on exit."""
+    sizes = {"managers": str(managers), "workers": str(workers)}
+    options = {"provider": provider, **sizes, **({"engine": engine} if engine else {})}
     settings = Settings.read(options, lambda _: None)
     lab = Lab(labs_dir() / f"node-{os.getpid()}")
     with lab.lock():

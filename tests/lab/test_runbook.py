@@ -1,0 +1,274 @@
+"""Follow docs/runbook.md on a real swarm, and paste each block twice. Unpinned services must end with their data.
+
+Each node in `HOMES` runs a service `on-NODE`, whose volume holds a file with that node's name. manager3 is drained.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+
+import pytest
+
+from product.booted import booted_cluster
+from product.checkout import PROVIDER
+from product.runbook import Operator
+from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.training.setup_actions import make_expired_certificate
+
+pytestmark = [
+    pytest.mark.nightly,
+    pytest.mark.xdist_group("runbook"),
+    pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines"),
+]
+MANAGERS = ("manager1", "manager2", "manager3")
+NODES = (*MANAGERS, "worker1")
+HOMES = ("manager1", "manager2", "worker1")
+STATE = "/var/lib/docker/swarm"
+STOP = "systemctl stop docker.socket docker"
+START = "systemctl reset-failed docker; systemctl start docker.socket docker"
+ERASE = f"docker ps -aq | xargs -r docker rm -f; {STOP}; rm -rf {STATE}* /var/lib/docker/volumes/*; {START}"
+ARCHIVE = f"tar -czf /root/state.tgz {STATE}"
+IMAGE = r"""set -- /usr/bin/sleep /usr/bin/cat
+tar -ch --hard-dereference "$@" $(ldd "$@" | grep -oP '/\S+(?= \(0x)' | sort -u) | docker import - idle"""
+CREATE = "docker service create -dq --no-resolve-image --init --endpoint-mode=dnsrr"
+CUT_OFF = "OUTPUT -p tcp --dport 2377 -j REJECT --reject-with tcp-reset"
+RESTORE = "Restore all managers"
+
+
+@pytest.fixture(scope="module")
+def nodes() -> Iterator[Cluster]:
+    with booted_cluster(PROVIDER, managers=3, workers=1) as booted:
+        Operator(booted).run_on_each(NODES, f"{START}; {IMAGE}")
+        yield booted
+
+
+@pytest.fixture
+def operator(nodes: Cluster) -> Iterator[Operator]:
+    operator = Operator(nodes)
+    operator.run_on_each(NODES, f"iptables -D {CUT_OFF}; {ERASE}")
+    yield operator
+    print(operator.run("manager1", "docker node ls; docker service ps --no-trunc $(docker service ls -q); true"))
+
+
+def data_file(home: str) -> str:
+    return f"/var/lib/docker/volumes/on-{home}/_data/file"
+
+
+def task(home: str) -> str:
+    return f"$(docker ps -qf name=on-{home})"
+
+
+def write_data(operator: Operator, home: str) -> None:
+    operator.run(home, f"docker volume create on-{home} && echo {home} > {data_file(home)}")
+
+
+def form_swarm(operator: Operator, first_address: str = "") -> None:
+    address = first_address or operator.cluster.machine("manager1").address
+    operator.run("manager1", f"docker swarm init --advertise-addr {address} --data-path-addr {address}")
+    for node in NODES[1:]:
+        operator.run(node, operator.run("manager1", f"docker swarm join-token {node[:-1]} | grep -e --token"))
+    operator.wait("manager1", "docker node update --availability drain --label-add 'rack=row 3' manager3")
+    operator.run("manager1", "echo hidden | docker secret create password -")
+    for home in HOMES:
+        write_data(operator, home)
+        options = f"--name on-{home} --secret password --mount src=on-{home},dst=/data"
+        operator.run("manager1", f"{CREATE} {options} --constraint node.hostname=={home} idle sleep 9999")
+    for home in HOMES:
+        operator.wait("manager1", f"docker service ls | grep on-{home}.*1/1")
+        operator.run("manager1", f"docker service update -d --constraint-rm node.hostname=={home} on-{home}")
+    operator.run("manager1", "docker node update manager1")
+
+
+def wait_for_status(operator: Operator, node: str, status: str, manager: str = "manager1") -> None:
+    operator.wait(manager, f"docker node ls | grep '{node} *{status}'")
+
+
+def resume(operator: Operator, manager: str = "manager1") -> None:
+    operator.paste(manager, "Resume scheduling", 1)
+    operator.paste(manager, "Resume scheduling", 2)
+
+
+def set_aside(operator: Operator, node: str, manager: str = "manager1") -> None:
+    operator.paste(manager, "Pause scheduling")
+    operator.paste(node, "Rejoin a node", 1, NODE=node)
+    wait_for_status(operator, node, "Down", manager)
+    resume(operator, manager)
+
+
+def rejoin(operator: Operator, node: str, manager: str = "manager1", *, is_new: bool = False) -> None:
+    printed = operator.paste(manager, "Rejoin a node", 2, NODE=node, ROLE=node[:-1])
+    operator.assert_refuses("has not joined", manager, "Rejoin a node", 3, NODE=node)
+    operator.run(node, re.findall("docker swarm join .*", printed)[0])
+    wait_for_status(operator, node, "Ready *Pause", manager)
+    if is_new and node in HOMES:
+        write_data(operator, node)
+    operator.paste(manager, "Rejoin a node", 3, NODE=node, repeat_says="has no old entry")
+
+
+def swap_in(operator: Operator, node: str) -> None:
+    operator.paste(node, RESTORE, 2, ARCHIVE="/root/state.tgz")
+    operator.paste(node, RESTORE, 3)
+    operator.paste(node, RESTORE, 4, repeat_says="Nothing to swap in")
+
+
+def assert_recovered(operator: Operator, never_moved: Sequence[str] = HOMES) -> None:
+    """Remove the pins. Each service must have its data, and each node its earlier availability and labels."""
+    for home in HOMES:
+        operator.wait("manager1", f"docker service ps -f desired-state=running on-{home} | grep 'Running *Running'")
+        operator.wait(home, f"docker exec {task(home)} cat /data/file")
+        operator.paste("manager1", "Pin a service", 2, SERVICE=f"on-{home}")
+    for home in HOMES:
+        assert operator.run(home, f"docker exec {task(home)} cat /data/file") == home
+        strays = set(operator.run(home, "docker volume ls -q").split()) - {f"on-{home}"}
+        assert not strays & {f"on-{each}" for each in never_moved}
+    fields = "{{.Description.Hostname}} {{.Status.State}} {{.Spec.Role}} {{.Spec.Availability}} {{.Spec.Labels}}"
+    assert operator.run("manager1", f"docker node inspect -f '{fields}' $(docker node ls -q)").splitlines() == [
+        "manager1 ready manager active map[]",
+        "manager2 ready manager active map[]",
+        "manager3 ready manager drain map[rack:row 3]",
+        "worker1 ready worker active map[]",
+    ]
+    assert "pin." not in operator.run("manager1", "docker service inspect --pretty $(docker service ls -q)")
+
+
+def test_no_leader_with_a_late_worker(operator: Operator) -> None:
+    form_swarm(operator)
+    operator.run_on_each(MANAGERS[1:], STOP)
+    operator.run("worker1", f"iptables -I {CUT_OFF}")
+    operator.wait("manager1", "! docker node ls")
+    operator.assert_refuses("raft", "worker1", "No leader")
+    operator.paste("manager1", "No leader")
+    resume(operator)
+    wait_for_status(operator, "worker1", "Down")
+    operator.run("worker1", f"iptables -D {CUT_OFF}")
+    for node in MANAGERS[1:]:
+        operator.run(node, ERASE)
+        rejoin(operator, node, is_new=True)
+    assert_recovered(operator)
+    data_path = operator.run("manager1", f"jq -r .DataPathAddr {STATE}/docker-state.json")
+    assert data_path == operator.cluster.machine("manager1").address
+
+
+def test_restore_all_after_a_broken_unpacking(operator: Operator) -> None:
+    form_swarm(operator)
+    operator.run_on_each(MANAGERS, STOP)
+    operator.run_on_each(MANAGERS, f"{ARCHIVE} && rm -r {STATE}/raft && touch {STATE}/replaced")
+    operator.paste("manager1", RESTORE, 2, ARCHIVE="/root/state.tgz")
+    operator.run("manager1", "zcat /root/state.tgz | head -c 1000000 > /root/cut.tar")
+    operator.assert_refuses("Unexpected EOF", "manager1", RESTORE, 2, ARCHIVE="/root/cut.tar")
+    operator.assert_refuses("Nothing to swap in", "manager1", RESTORE, 4)
+    for node in MANAGERS:
+        swap_in(operator, node)
+        operator.run(node, f"test -e {STATE}.replaced-*/replaced")
+    operator.cluster.on_each(lambda each: operator.paste(each.name, RESTORE, 5), operator.cluster.managers)
+    operator.assert_refuses("Stop Docker first", "manager1", RESTORE, 4)
+    resume(operator)
+    # The page warns that a manager's task can be placed before the pause.
+    assert_recovered(operator, never_moved=["worker1"])
+
+
+def test_other_addresses(operator: Operator) -> None:
+    section = "Restore onto other addresses"
+    new = operator.cluster.machine("manager1").address
+    old = f"{new.rpartition('.')[0]}.201"
+    device = operator.run("manager1", f"ip -oneline address show to {new}").split()[1]
+    operator.run("manager1", f"ip address add {old}/24 dev {device}")
+    form_swarm(operator, old)
+    operator.run_on_each(MANAGERS, STOP)
+    operator.run("manager1", f"{ARCHIVE} && ip address del {old}/24 dev {device}")
+    operator.run_on_each(MANAGERS, ERASE)
+    write_data(operator, "manager1")
+    swap_in(operator, "manager1")
+    operator.assert_refuses("does not have", "manager1", section, 1, ADDRESS=new.replace(".", ",", 1))
+    operator.paste("manager1", section, 1, ADDRESS=new)
+    operator.paste("manager1", "No leader")
+    redirect = operator.paste("manager1", section, 2)
+    operator.run_on_each(NODES, f"{redirect} && {redirect}")
+    resume(operator)
+    for node in MANAGERS[1:]:
+        rejoin(operator, node, is_new=True)
+    wait_for_status(operator, "worker1", "Ready")
+    set_aside(operator, "manager1", "manager2")
+    rejoin(operator, "manager1", "manager2")
+    for node in NODES:
+        operator.paste(node, section, 3)
+        assert old not in operator.run(node, "iptables -t nat -S")
+    assert_recovered(operator)
+    assert old not in operator.run("manager1", "docker node inspect $(docker node ls -q)")
+
+    operator.run("manager1", "docker network create -d overlay net")
+    operator.run("manager1", f"{CREATE} --name peer --mode global --network net idle sleep 9999")
+    operator.wait("manager1", "docker service ls | grep peer.*3/3")
+    inspect = "docker inspect $(docker ps -qf name=peer) -f"
+    peer = operator.run("manager1", inspect + " {{.NetworkSettings.Networks.net.IPAddress}}")
+    operator.wait("worker1", f"nsenter -n -t $({inspect} {{{{.State.Pid}}}}) ping -c1 -W1 {peer}")
+
+
+def test_one_survivor_with_autolock(operator: Operator) -> None:
+    form_swarm(operator)
+    key = operator.run("manager1", "docker swarm update --autolock > /dev/null && docker swarm unlock-key -q")
+    for node in MANAGERS:
+        operator.wait(node, f"grep -q ENCRYPTED {STATE}/certificates/swarm-node.key")
+    operator.run("manager3", f"{STOP} && {ARCHIVE}")
+    operator.run("manager1", "echo newer | docker config create newer -")
+    operator.run("manager2", STOP)
+    operator.wait("manager1", "! docker node ls")
+    operator.assert_refuses("Autolock is on", "manager1", "No leader")
+    operator.run("manager3", ERASE)
+    swap_in(operator, "manager3")
+    operator.paste("manager3", RESTORE, 5, answer=key)
+    resume(operator)
+    operator.run("manager2", ERASE)
+    rejoin(operator, "manager2", is_new=True)
+    assert_recovered(operator)
+    assert "newer" in operator.run("manager3", "docker config ls")
+
+
+@pytest.mark.parametrize("problem", ["failed forcing", "expired certificate"])
+def test_forcing_on_a_stopped_manager(operator: Operator, problem: str) -> None:
+    """manager2 joined without --advertise-addr, so its address is not among its saved options."""
+    form_swarm(operator)
+    survivor = operator.cluster.machine("manager2")
+    expired = make_expired_certificate(survivor, survivor)
+    assert "will not expire" in operator.paste("manager2", "Expired certificates")
+    operator.run_on_each(["manager1", "manager3"], STOP)
+    certificate = f"{STATE}/certificates/swarm-node.crt"
+    if problem == "failed forcing":
+        operator.run("manager2", "! docker swarm init --force-new-cluster --advertise-addr 10,0.0.1")
+        operator.assert_refuses("not a swarm manager", "manager2", "No leader")
+        operator.run("manager2", STOP)
+    else:
+        operator.run("manager2", f"{STOP}; echo '{expired}' > {certificate}; {START}")
+        operator.paste("manager2", "Expired certificates")
+    operator.paste("manager2", "No leader")
+    resume(operator, "manager2")
+    operator.run("manager2", f"openssl x509 -checkend 0 -in {certificate}")
+    for node in ("manager1", "manager3"):
+        operator.paste(node, "Rejoin a node", 1, NODE=node)
+        rejoin(operator, node, "manager2")
+    assert_recovered(operator)
+
+
+def test_lost_worker_and_small_repairs(operator: Operator) -> None:
+    form_swarm(operator)
+    operator.paste("manager1", "Find the symptom", SERVICE="on-worker1")
+    copy = operator.paste("worker1", "Before you change anything", CONTAINER=task("worker1"), PATH="/data")
+    secret = operator.paste("worker1", "Rebuild without a state backup", CONTAINER=task("worker1"), SECRET="password")
+    assert operator.run("worker1", f"cat {copy}/data/file {secret}").split() == ["worker1", "hidden"]
+
+    operator.run("worker1", f"{STOP}; {ERASE}")
+    operator.wait("manager1", "docker service ps on-worker1 | grep 'manager.*Running *Running'")
+    operator.assert_refuses("wroker1", "manager1", "Pin a service", SERVICE="on-worker1", NODE="wroker1")
+    operator.paste("manager1", "Pin a service", SERVICE="on-worker1", NODE="worker1")
+    operator.assert_refuses("another machine", "manager1", "Rejoin a node", NODE="worker1")
+    rejoin(operator, "worker1", is_new=True)
+
+    operator.paste("manager1", "Pause scheduling")
+    operator.paste("manager2", "Stale overlay interfaces")
+    resume(operator)
+
+    connect = f"bash -c ': < /dev/tcp/{operator.cluster.machine('worker1').address}/7946'"
+    operator.run("worker1", "iptables -A INPUT -p tcp --dport 7946 -j REJECT")
+    operator.run("manager1", f"! {connect}")
+    operator.run("worker1", operator.paste("manager1", "Blocked service discovery"))
+    operator.run("manager1", connect)
+    assert_recovered(operator, never_moved=["manager1", "manager2"])
