@@ -149,6 +149,7 @@ BACKUP_CHECKS = {
 }
 RESTORE_CHECKS = {
     "refuse without a confirmation": "refuses 'Nothing was changed' ./restore.sh <<< no",
+    "name an anonymous volume first": REFUSE_ANONYMOUS_VOLUME.replace("./backup.sh", "./restore.sh <<< no"),
     "refuse a backup of another swarm": REFUSE_FOREIGN_BACKUP,
 }
 

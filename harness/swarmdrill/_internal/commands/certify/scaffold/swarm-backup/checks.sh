@@ -25,20 +25,28 @@ check_swarm() {
 
 # check_anonymous_volumes HOSTNAME DATA_ROOT: fail if stopping Docker would lose files in an anonymous volume.
 check_anonymous_volumes() {
-    local volumes volume name files status=0
+    local names name
+    names=$(list_anonymous_data "$@" < "$spool/nodes/$1/containers.json") || return
+    [[ $names ]] || return 0
+    while read -r name; do
+        say "$1: $name is an anonymous volume, whose files are lost when Docker stops."
+        say "Mount a named volume there, or add '$name' to DISPOSABLE_VOLUMES in backup.conf."
+    done <<< "$names"
+    return 1
+}
+
+# list_anonymous_data HOSTNAME DATA_ROOT: read a node's containers, and print OWNER:PATH of each such volume with files.
+list_anonymous_data() {
+    local volumes volume name files
     volumes=$(jq -r '.[] | select(.State | IN("running", "paused"))
         | (.Labels["com.docker.swarm.service.name"] // .Names[0][1:]) as $owner
         | .Mounts[]? | select(.Name // "" | test(env.ANONYMOUS)) | "\(.Name) \($owner):\(.Destination)"
-    ' "$spool/nodes/$1/containers.json") || return
+    ') || return
     while read -r volume name; do
         if [[ ! $volume ]] || matches "$name" "${DISPOSABLE_VOLUMES[@]}"; then continue; fi
         files=$(on "$1" find "$2/volumes/$volume/_data" -type f -print -quit) || return
-        [[ $files ]] || continue
-        say "$1: $name is an anonymous volume, whose files are lost when Docker stops."
-        say "Mount a named volume there, or add '$name' to DISPOSABLE_VOLUMES in backup.conf."
-        status=1
+        [[ ! $files ]] || echo "$name"
     done <<< "$volumes"
-    return "$status"
 }
 
 no_update_runs() {

@@ -12,6 +12,7 @@
 
 # shellcheck source-path=SCRIPTDIR
 source "$(dirname "$(realpath "$0")")/common.sh"
+source "$here/checks.sh"
 
 stamp=$(date +%Y%m%dT%H%M%S)
 
@@ -150,6 +151,15 @@ check_node_room() {
         on "$1" check_room "$(staging "$1")" $(($(stat -c %s "$archive") / 1024 + files * block_kib + reserved_kib))
 }
 
+# warn_of_anonymous_volumes HOSTNAME: they go with their tasks, and are not among what the restore keeps.
+warn_of_anonymous_volumes() {
+    local name
+    on "$1" systemctl is-active --quiet docker || return 0
+    on "$1" api /containers/json | list_anonymous_data "$1" "$(data_root "$1")" | while read -r name; do
+        say "$1: $name is an anonymous volume, whose files are lost when Docker stops. Copy them first if you need them."
+    done
+}
+
 stage_node() {
     input=$spool/nodes/$1/data.tar on "$1" unpack "$(staging "$1")" &&
         input=$spool/nodes/$1/paths on "$1" check_swap "$(staging "$1")"
@@ -183,6 +193,7 @@ each_node check_node || fail "Nothing was changed."
 say "Backup $snapshot of swarm $swarm_id, taken $taken, will replace these paths:"
 for host in "${!destination[@]}"; do sed "s/^/  $host:/" "$spool/nodes/$host/paths" >&2; done
 [[ ! -s $spool/killed ]] || say "These services were killed for it, and may lack data: $(xargs < "$spool/killed")"
+each_node warn_of_anonymous_volumes || say "Not every node could be checked for anonymous volumes."
 if [[ ! $confirmed ]]; then
     say "Every service will stop. Type 'restore' to continue."
     read -r answer || true
