@@ -17,9 +17,13 @@ NOT_REPEATABLE = message(
     "Test rounds and faults with another disaster."
 )
 _REJOIN_OR_REMOVE = message(
-    "Remove the lost node with docker node rm. Then join its replacement, or move its data and labels to another node."
+    "Remove the lost node with docker node rm. Then join its replacement, or move its data and labels to "
+    "another node. Join with --availability pause until the node has its data: docs/runbook.md#rejoin-a-node"
 )
-_REJOIN = message("Join the node's replacement. A global service had its own data there, which no other task can use.")
+_REJOIN = message(
+    "Join the node's replacement. A global service had its own data there, which no other task can use. Join "
+    "with --availability pause until the node has its data: docs/runbook.md#rejoin-a-node"
+)
 
 
 def find_retired_workers(baseline: Baseline, now: Observation) -> list[str]:

@@ -218,8 +218,8 @@ def _format_restore_advice(backups: BackupSet, good_count: int, *, autolock: boo
             "rejoin the others:"
         )
         yield message(
-            "    keep a copy of the current state directory, restore this backup alone and run `docker swarm init "
-            "--force-new-cluster` (never with autolock)"
+            "    follow docs/runbook.md#restore-from-one-backup, which keeps services with their data during `docker "
+            "swarm init --force-new-cluster` (never with autolock)"
         )
     elif backups.managers and backups.of_one_moment and good_count > 1:  # several consistent backups
         yield message("    restoring every manager gives the same state, whichever becomes the leader")

@@ -83,9 +83,10 @@ def _advise_on_quorum(baseline: Baseline, now: Observation) -> Message | None:
             absent=absent,
         )
     return message(
-        "Too few managers have a state. Also restore and start {absent:,}. If they are lost for good, run "
-        "`docker swarm init --force-new-cluster --advertise-addr $ADDRESS` only on {machine}, which has the state, and "
-        "rejoin the others.",
+        "Too few managers have a state. Also restore and start {absent:,}. If they are lost for good, run `docker "
+        "swarm init --force-new-cluster --advertise-addr $ADDRESS` only on {machine}, which has the state, and "
+        "rejoin the others. Pause all nodes in the same step, or services can restart on empty volumes: "
+        "docs/runbook.md#no-leader",
         absent=absent,
         machine=waiting[0],
     )
@@ -109,8 +110,9 @@ def _advise_on_node(name: str, baseline: Baseline, now: Observation) -> Message 
     own = next((each for each in entries if each.id == host.node_id), None)
     if own is None or host.is_outside_swarm:
         return message(
-            "Restore the node's own state, or join it again: demote and remove its old entry, move its state directory "
-            "aside while Docker is stopped, and run `docker swarm join` with the address of {leader}.",
+            "Restore the node's own state, or join it again: demote and remove its old entry, move its state "
+            "directory aside while Docker is stopped, and run `docker swarm join` with the address of {leader}. Join "
+            "with --availability pause until the node has its data: docs/runbook.md#rejoin-a-node",
             leader=now.leader,
         )
     if len(entries) > 1:
@@ -177,7 +179,8 @@ def _advise_on_diverged_logs(baseline: Baseline, now: Observation) -> Message:
             "copy before you start any. Do not force a new cluster."
         )
     return message(
-        "{machine} has your services. Use --force-new-cluster only on {machine}. Move the state directory aside on the "
-        "other managers, and rejoin them.",
+        "{machine} has your services. Use --force-new-cluster only on {machine}. Move the state directory aside "
+        "on the other managers, and rejoin them. Pause all nodes in the same step, or services can restart on "
+        "empty volumes: docs/runbook.md#no-leader",
         machine=now.leader,
     )

@@ -26,7 +26,8 @@ ENGINE_ERRORS = (
         message(
             "This manager's log is older than its leader knows it to be. Stop Docker on all managers before you "
             "restore any, and restore copies that were taken together. To replace only one manager, join it again "
-            "with an empty state directory."
+            "with an empty state directory. Join with --availability pause until the node has its data: "
+            "docs/runbook.md#rejoin-a-node"
         ),
         _ANY,
         printed=r"tocommit\(\d+\) is out of range",
