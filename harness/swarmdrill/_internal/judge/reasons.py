@@ -67,7 +67,8 @@ class Cause(StrEnum):
         "The managers' backups were taken at different Raft positions.",
         message(
             "Stop all managers before you copy any. Or restore only the named manager, whose copy is the newest, use "
-            "--force-new-cluster there, and rejoin the others. Never force a new cluster while autolock is on."
+            "--force-new-cluster there, and rejoin the others. Never force a new cluster while autolock is on. Pause "
+            "all nodes in the same step, or services can restart on empty volumes: docs/runbook.md#no-leader"
         ),
     )
     GRACE_PERIOD_IGNORED = (
@@ -171,7 +172,7 @@ class Cause(StrEnum):
         "A node is stopped, missing, duplicated or not ready.",
         message(
             "Start Docker on the node. Unlock, rejoin or reactivate it as needed, and remove stale entries with "
-            "docker node rm."
+            "docker node rm. Join with --availability pause until the node has its data: docs/runbook.md#rejoin-a-node"
         ),
     )
     DISCOVERY_SPLIT = (
@@ -430,7 +431,8 @@ class Cause(StrEnum):
         message(
             "Start and unlock a majority of the managers at their original addresses. If they are lost for good, use "
             "--force-new-cluster only on the manager with the newest copy of your swarm's state, and never while "
-            "autolock is on."
+            "autolock is on. Pause all nodes in the same step, or services can restart on empty volumes: "
+            "docs/runbook.md#no-leader"
         ),
     )
     MANAGERS_DISAGREE = (
@@ -439,7 +441,8 @@ class Cause(StrEnum):
         "The managers' Raft logs differ.",
         message(
             "Use --force-new-cluster only on the manager whose docker service ls shows your services, and never while "
-            "autolock is on. Move the state directory aside on the others and rejoin them."
+            "autolock is on. Move the state directory aside on the others and rejoin them. Pause all nodes in the "
+            "same step, or services can restart on empty volumes: docs/runbook.md#no-leader"
         ),
     )
     DIFFERENT_SWARMS = (
@@ -452,7 +455,9 @@ class Cause(StrEnum):
         "wrong-address",
         Severity.LOSS,
         "A manager's machine lacks the address that it advertises. Unless a node fails to reach it, this is a warning.",
-        message("Give the machine the advertised address, or deploy your stacks to a new swarm."),
+        message(
+            "Give the machine the advertised address, or move the swarm: docs/runbook.md#restore-onto-other-addresses"
+        ),
     )
     SETTING_LOST = (
         "setting-lost",
