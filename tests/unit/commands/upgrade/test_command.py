@@ -221,7 +221,9 @@ class FakeRehearsals:
     def _random_trial_outcome(self, seed: int) -> SimpleNamespace:
         moves = format_moves(self.SIZE.generate_moves(MemberOrder.RANDOM, seed))
         verdict = Decision(self._verdicts[seed])
-        return SimpleNamespace(verdict=verdict, moves=moves, causes=[self.ORIGINAL_CAUSE], assumptions=[])
+        return SimpleNamespace(
+            verdict=verdict, moves=moves, causes=[self.ORIGINAL_CAUSE], assumptions=[], missing_proof=()
+        )
 
     def _shortened_trial_outcome(self, moves: str) -> SimpleNamespace:
         """Fail in any case, but for the original cause only if the leader is upgraded."""
