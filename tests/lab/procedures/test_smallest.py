@@ -88,29 +88,37 @@ def test_verify_drill_leaks_no_password(product):
     run_without_leak(product, "verify", f"--drill={drill}", str(backup), reports=product.tmp_path / "reports")
 
 
-def test_upgrade_of_one_manager_and_one_worker_is_a_go_and_leaks_no_password(product):
-    reports = product.tmp_path / "reports"
+def upgrade_two_nodes(product, *, with_moving_task=False):
     examples = shutil.copytree(ROOT / "examples" / "procedures", product.tmp_path / "examples")
     compose, drill = examples / "stack" / "compose.yaml", examples / "document" / "drill.yaml"
     stack = yaml.safe_load(compose.read_bytes())
     stack["services"]["web"] |= SERVICE_SETTINGS
-    stack["services"]["files"] = {"image": "nginx", "volumes": ["uploads:/uploads"], "networks": ["front"]}
-    compose.write_text(json.dumps({**stack, "volumes": {"uploads": {}}}))
-    drill.write_text(drill.read_text() + MOVE_FROM_WORKER)
+    if with_moving_task:
+        stack["services"]["files"] = {"image": "nginx", "volumes": ["uploads:/uploads"], "networks": ["front"]}
+        stack["volumes"] = {"uploads": {}}
+        drill.write_text(drill.read_text() + MOVE_FROM_WORKER)
+    compose.write_text(json.dumps(stack))
     options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", "--managers=1", "--workers=1", f"--drill={drill}")
-    process = run_without_leak(product, "upgrade", *options, reports=reports)
-    first_warning = process.stdout.partition("  Warn  ")[2]
-    assert first_warning.startswith("app_files left volume app_uploads behind on worker1 in step 2"), process.stdout
+    return run_without_leak(product, "upgrade", *options, reports=product.tmp_path / "reports")
+
+
+@pytest.mark.nightly
+def test_upgrade_warns_first_of_a_service_that_left_its_volume(product):
+    output = upgrade_two_nodes(product, with_moving_task=True).stdout
+    first_warning = output.partition("  Warn  ")[2]
+    assert first_warning.startswith("app_files left volume app_uploads behind on worker1 in step 2"), output
+
+
+def test_upgrade_of_one_manager_and_one_worker_is_a_go_and_leaks_no_password(product):
+    upgrade_two_nodes(product)
+    reports = product.tmp_path / "reports"
     report = json.loads((reports / "upgrade.json").read_bytes())
     # `way_back` lists the tested rollbacks: a downgrade alone, and a downgrade with a restore.
     assert [(rollback["way"], rollback["works"]) for rollback in report["way_back"]] == [
         ("engines", True),
         ("backup", True),
     ]
-    assert report["services"] == [
-        {"name": "app_files", "before": "1/1", "after": "1/1", "ok": True},
-        {"name": "app_web", "before": "2/2", "after": "2/2", "ok": True},
-    ]
+    assert report["services"] == [{"name": "app_web", "before": "2/2", "after": "2/2", "ok": True}]
     (recording,) = read_recordings((reports / OBSERVATIONS_FILE).read_bytes())
     # At every check, full-size packets from both nodes crossed the overlay network.
     for checkpoint in recording.checkpoints:

@@ -156,7 +156,7 @@ def _load_tables(registry: Path) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
 
 
 def read_claim(
-    id_: str, entry: Mapping[str, Any], sources: Mapping[str, Mapping[str, str]], registry: str = REGISTRY.name
+    id_: str, entry: Mapping[str, Any], sources: Mapping[str, Mapping[str, Any]], registry: str = REGISTRY.name
 ) -> Claim:
     """Parse one registry entry. Raises UsageProblem, naming the entry and field, if it is invalid."""
     try:
