@@ -206,25 +206,30 @@ save_postgresql() {
 
 MYSQL='"$(command -v mariadb || command -v mysql)" --default-character-set=utf8mb4'
 save_mysql() {
-    local account password is_random advice="If access was denied, export MYSQL_ROOT_PASSWORD, and add --env=MYSQL_ROOT_PASSWORD."
+    local account password databases is_random advice="If access was denied, export MYSQL_ROOT_PASSWORD, and add --env=MYSQL_ROOT_PASSWORD."
     local dump='$(command -v mariadb-dump || command -v mysqldump)'
-    local options=(--all-databases --single-transaction --routines --events --hex-blob --skip-add-locks
+    local options=(--single-transaction --routines --events --hex-blob --skip-add-locks
         --default-character-set=utf8mb4 --max-allowed-packet=1G)
     password=$(variable {MARIADB,MYSQL}_ROOT_PASSWORD)
     is_random=$(variable {MARIADB,MYSQL}_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH)
     if [[ ! $is_random || ${!given[*]} == *_ROOT_PASSWORD* ]] || dump_with MYSQL_PWD "$password" "$MYSQL -uroot -e 'DO 1'" 2> /dev/null; then
-        dump_with MYSQL_PWD "$password" "$dump"' "$@"' -uroot --flush-privileges "${options[@]}" || fail "The dump failed. $advice"
+        dump_with MYSQL_PWD "$password" "$dump"' "$@"' -uroot --all-databases --flush-privileges "${options[@]}" ||
+            fail "The dump failed. $advice"
         return
     fi
     account=$(variable {MARIADB,MYSQL}_USER) password=$(variable {MARIADB,MYSQL}_PASSWORD)
     [[ $account ]] || fail "Root's password is unknown, and the service names no other account. $advice"
     say "Warning: root's password is unknown, so this saves only the account $account, with its password, and its databases."
     [[ $(in_task "$dump --help") != *--set-gtid-purged* ]] || options+=(--set-gtid-purged=OFF)
+    # For an account that cannot see the database mysql, MySQL's --all-databases dumps nothing, and succeeds.
+    dump_with MYSQL_PWD "$password" "$MYSQL"' -u"$1" -Nre "SHOW DATABASES"' "$account" |
+        grep -vxE 'information_schema|performance_schema|mysql|sys' | mapfile -t databases || fail "$account can read no database. $advice"
     # An account cannot read its own hash in MySQL, and a stopped service's secret cannot be read at all.
     echo "$APPLICATION_DUMP"
     echo "CREATE USER '$account'@'%' IDENTIFIED BY '$(printf %s "$password" | sed "s/['\\\\]/&&/g")';"
     dump_with MYSQL_PWD "$password" "$MYSQL"' -u"$1" -Nre "SHOW GRANTS"' "$account" | sed 's/$/;/' || fail "The dump failed. $advice"
-    dump_with MYSQL_PWD "$password" "$dump"' "$@"' -u"$account" --no-tablespaces "${options[@]}" || fail "The dump failed. $advice"
+    dump_with MYSQL_PWD "$password" "$dump"' "$@"' -u"$account" --no-tablespaces "${options[@]}" --databases "${databases[@]}" ||
+        fail "The dump failed. $advice"
 }
 
 SCRATCH='copy=$(mktemp); trap "rm -f $copy" EXIT;'
@@ -275,6 +280,7 @@ save() {
     mkdir -p "$(dirname "$backup")"
     work=$(mktemp -d "$(dirname "$backup")/.saving-XXXXXX")
     "save_$type" | (umask 077; gzip > "$work/backup")
+    [[ $type != mysql ]] || backup=$work/backup backup_has '^USE `' || fail "The dump has no database. Check the account's privileges."
     sync "$work/backup"
     mv -T --backup=numbered "$work/backup" "$backup"
     say "Saved $service ($type) in $backup."
@@ -353,6 +359,7 @@ build_mysql() {
     local sql="MYSQL_PWD=\$MYSQL_ROOT_PASSWORD $MYSQL -uroot --comments --max-allowed-packet=1G" configured='' is_partial='' path
     local -x MYSQL_ROOT_PASSWORD=$random
     backup_ends_with '-- Dump completed' || fail "$backup is not a complete dump. $OTHER_BACKUPS"
+    backup_has '^USE `' || fail "$backup names no database. $OTHER_BACKUPS"
     [[ $(read_backup | head -1) != "$APPLICATION_DUMP" ]] || is_partial=yes
     [[ $is_partial ]] || backup_has '^USE `mysql`;' || fail "$backup was made without --all-databases. $OTHER_BACKUPS"
     [[ ! $task ]] || configured=$(in_task '"$(command -v mariadbd || command -v mysqld)" --print-defaults')

@@ -33,8 +33,12 @@ dump)
     fi
     sql -e "SELECT DISTINCT concat('Warning: the dump rounds FLOAT values in ', table_schema, '.', table_name, ' to six digits.')
         FROM information_schema.columns WHERE data_type = 'float' AND numeric_scale IS NULL AND table_schema $own_schemas" >&2
-    # In MySQL, the GTIDs and tablespaces need privileges that a backup account lacks. A restore makes a new server.
-    if "$dump" --help | grep -q -e --set-gtid-purged; then set -- --set-gtid-purged=OFF --no-tablespaces; fi
+    if "$dump" --help | grep -q -e --set-gtid-purged; then
+        # For an account that cannot see this database, MySQL's --all-databases dumps nothing, and succeeds.
+        sql -e 'USE mysql'
+        # The GTIDs and tablespaces need privileges that a backup account lacks. A restore makes a new server.
+        set -- --set-gtid-purged=OFF --no-tablespaces
+    fi
     # One transaction blocks no writes, but is consistent only for InnoDB tables.
     "$dump" --user="$user" --all-databases --single-transaction --routines --events --hex-blob \
         --default-character-set=utf8mb4 --max-allowed-packet=1G "$@"
