@@ -48,7 +48,7 @@ SERVERS = {
     "mysql": (f"{RANDOM_ROOT} cases/mysql:1 --lower-case-table-names=1", MYSQL),
     "mariadb": (f"{RANDOM_ROOT} cases/maria:1", MYSQL),
     "mongodb": (
-        f"/data/db --env=MONGO_INITDB_ROOT_{LOGIN.replace('USER', 'USERNAME')} cases/mongo:1 --directoryperdb",
+        f"/data/db --env=MONGO_INITDB_ROOT_{LOGIN.replace('USER', 'USERNAME')} cases/mongo:1",
         MONGO,
     ),
     "redis-8": ('/data cases/redis8:1 redis-server --save 60 1 --requirepass "$(cat /root/password)"', REDIS),
