@@ -140,9 +140,11 @@ def scenario(
         or _wrong_type_error(Shape, shape=shape or Shape())
     ):
         raise collection_error(_caller_location(), problem)
+    if not title.isprintable():
+        title = escape_unprintable(collapse_whitespace(title))
     info = ScenarioInfo(
         id=id,
-        title=quoted(title if title.isprintable() else escape_unprintable(collapse_whitespace(title))),
+        title=quoted(title),
         claims=_as_tuple(claims),
         needs=_as_tuple(needs),
         shape=shape or Shape(),

@@ -12,7 +12,7 @@ import pytest
 from pydantic import TypeAdapter
 
 from swarmdrill._internal.base.events import Event, LogsCompared, Outcome, Timed, TrialObserved, VerdictGiven
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import NO_MESSAGE, message, quoted
 from swarmdrill._internal.base.plugins import WORKER_HOST_KEY
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.serialization import extract_messages, restore_messages, sanitize_json
@@ -100,7 +100,7 @@ class ResultCollector:
         self._verdicts = []
         subject = collapse_whitespace(items.docstring_of(item).partition("\n\n")[0]).removesuffix(".")
         if subject and not job_of(item.config):
-            self._verdicts.append(Verdict(NO_CLAIM, Outcome.HELD, expected=subject, observed="", text=""))
+            self._verdicts.append(Verdict(NO_CLAIM, Outcome.HELD, expected=quoted(subject), observed=NO_MESSAGE))
 
     def failure_attributes(self, item: pytest.Item, verdict: VerdictGiven) -> dict[str, Any]:
         """Return report attributes that fail the scenario with `verdict`, for use if the scenario never finishes."""
