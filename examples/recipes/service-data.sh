@@ -498,11 +498,12 @@ begin() {
     mkdir -m 700 "$work"
 }
 
-# Between two attempts of a failing service, its next container is "created".
+# Between two attempts of a failing service, its next container is "created". An update can leave such a container
+# behind for good, so it counts only in its first minute.
 has_task() {
     local tasks
-    tasks=$(list_tasks --filter=status={created,running,paused}) || exit
-    [[ $tasks ]]
+    tasks=$(docker ps --all --filter "label=com.docker.swarm.service.name=$service" --format '{{.State}} {{.RunningFor}}') || exit
+    grep -qE '^(running|paused|created .*second)' <<< "$tasks"
 }
 
 stop_service() {

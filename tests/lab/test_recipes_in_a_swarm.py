@@ -121,11 +121,12 @@ def serve(swarm):
     yield serve
     do(manager, "docker service rm db")
     for node in swarm:
-        run(node, "docker ps -aq | xargs -r docker rm -f; rm -rf /srv/backup /var/lib/service-data")
+        run(node, "rm -rf /srv/backup /var/lib/service-data")
         remove_volumes(node)
 
 
 def remove_volumes(node):
+    run(node, "docker ps -aq | xargs -r docker rm -f")
     wait_for(lambda: run(node, "docker volume ls -q | xargs -r docker volume rm").status == 0)
 
 
