@@ -153,7 +153,8 @@ class Database:
             assert select.select([process.stdout], [], [], 90)[0], "the read has stalled"
             records, _, reply = process.stdout.read()[:-1].rpartition(b"\n")
         reading = parse_reply(Reading, reply)
-        self.rows = list(ROW.iter_unpack(records))
+        self.exported = records[: reading.exported_bytes]
+        self.rows = list(ROW.iter_unpack(records[reading.exported_bytes :]))
         assert len(self.rows) == (0 if "counts_only" in flags else sum(table.rows for table in reading.tables))
         return reading
 

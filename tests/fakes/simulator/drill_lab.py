@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -23,6 +24,7 @@ from swarmdrill._internal.base import waiting
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.lab.machines.plan import Node
 from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.pipeline.data import long_work
 from swarmdrill._internal.pipeline.data.handover import gates, watch
 
 CLIENT = Node("client", "client", "10.213.0.9")
@@ -131,6 +133,7 @@ def _run_threads_in_lockstep(time: FakeClock, patch: pytest.MonkeyPatch, shortes
         for thread in [each for each in threads if each.due <= time.now]:
             thread.resume()
 
+    patch.setattr(long_work, "Thread", Mock())  # a simulated reading takes no time
     patch.setattr(threading, "Thread", LockstepThread)
     patch.setattr(threading.Event, "wait", wait)
     patch.setattr(waiting, "time", SimpleNamespace(monotonic=lambda: time.now, sleep=sleep))

@@ -61,6 +61,18 @@ def test_reloaded_snapshot_is_identical_and_each_loss_shows(start, product):
     assert "maxmemory" in database.read("try_write").unusable
 
 
+def test_export_has_the_current_keys_and_leaves_the_servers_file_alone(start, product):
+    database = start("redis", image=f"cases/{product}:1")
+    database.run(KEYS)
+    before, snapshot = database.read_healthy(), database.volume / "dump.rdb"
+    assert database.read("export", ignore=["s*"]).exported == "/data/dump.rdb"
+    assert not snapshot.exists()
+    database.run('CONFIG SET save ""')
+    snapshot.write_bytes(database.exported)
+    database.restart()
+    assert differences(before, database.read_healthy()) == set()
+
+
 def test_writer_with_a_password_and_copies_of_the_log(start, product):
     script = f'echo "a b" > /tmp/p; exec {product}-server --port 7000 --appendonly yes --requirepass "$(cat /tmp/p)"'
     database = start("redis", "sh", "-c", script, image=f"cases/{product}:1")

@@ -22,14 +22,14 @@ def checkpoints():
 
 def test_strict_mode_rejects_both_stores(checkpoints):
     doubts = {each.subject: each.text for each in find_unproven_data(checkpoints, strict_only=True)}
-    assert "table orders lacks 2000 of 2000 rows" in doubts["volume app_shop"]
-    assert "deleted files: 100" in doubts["volume app_blobs"]
+    assert "table orders has 0 of 2000 rows" in doubts["volume app_shop"]
+    assert "100 of its files were deleted" in doubts["volume app_blobs"]
 
 
-def test_rows_are_called_deleted_and_stay_in_the_released_count(checkpoints):
+def test_deleted_rows_are_not_proven(checkpoints):
     (shop,) = (each for each in summarize_databases(checkpoints) if each.name.startswith("app_shop"))
-    assert shop.rows_deleted_later == shop.rows_changed_later == 2000
-    assert "1 of 2001 rows match; 2000 deleted afterwards; writes" in shop.describe()
+    assert shop.rows_unproven == 2000
+    assert "1 of 2001 rows match; 2000 not proven; writes" in shop.describe()
 
 
 def test_a_trial_without_deletions_does_not_hide_the_count_of_files(checkpoints):

@@ -19,6 +19,5 @@ def test_few_writes_do_not_excuse_many_lost_rows(usual, possible, expected):
     assert damage(changes=(RowChange("missing", 90, "before-handover", usual, possible),)) == expected
 
 
-@pytest.mark.parametrize(("rewritten", "expected"), [(1, LOSS), (89, LOSS), (90, [])])
-def test_few_writes_do_not_excuse_many_lost_rows_in_an_earlier_versions_recording(rewritten, expected):
-    assert damage(missing=90, rewritten=rewritten) == expected
+def test_rows_of_a_recording_without_moments_are_lost():
+    assert damage(missing=90) == LOSS

@@ -28,7 +28,7 @@ from swarmdrill._internal.judge.queries import (
     shows_newest_data,
 )
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.judge.restored_part import FEW, RestoredPart
+from swarmdrill._internal.judge.restored_part import RestoredPart
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.services import SETTLE_SECONDS
 from swarmdrill._internal.judge.takeover import find_retired_workers
@@ -204,8 +204,6 @@ def _apply_stronger_evidence(
     is_copy = not original.server or any(each.kind == "marker" and each.content == "same" for each in groups)
     if is_copy and is_confirmed_by_query(store, original, baseline, now):
         groups = [_excuse_by_query(each) for each in groups]
-        few_later = {each for each in groups if each.replaced and each.moment == "application" and each.count <= FEW}
-        groups = [replace(each, is_usual=True) if each in few_later else each for each in groups]
     # The marker decides only if nothing else shows which backup this is.
     if _is_age_known(store, groups, original, baseline, now) or baseline.data.ignores_marker:
         groups = [each for each in groups if each.kind != "marker" or each.content == "same"]

@@ -52,7 +52,9 @@ def count_matching_rows(contents: Contents) -> int:
 
 
 def changes_of(table: TableDifference, fate: Fate) -> list[RowChange]:
-    return [each for each in table.changes or _changes_without_moments(table) if each.fate is fate]
+    # The recordings of early versions have only the totals.
+    totals = (RowChange(fault, count, "restore") for fault in get_args(RowFault) if (count := getattr(table, fault)))
+    return [each for each in table.changes or totals if each.fate is fate]
 
 
 def describe_changes(table: TableDifference, changes: Sequence[RowChange]) -> Iterator[Message]:
@@ -79,19 +81,3 @@ def _describe_fault(table: TableDifference, fault: RowFault, number: int) -> Mes
             return message("{table} has rows that were deleted before the backup: {number}", table=name, number=number)
         case "duplicated":
             return message("{table} has duplicated rows: {number}", table=name, number=number)
-
-
-def _changes_without_moments(table: TableDifference) -> Iterator[RowChange]:
-    """Convert a recording of an earlier version, which read a database only at the end. Its verdict stays."""
-    deletes, updates = "deletes" in table.activity, "updates" in table.activity
-    are_rewritten = (0 if deletes else table.missing) + (0 if updates else table.changed) <= table.rewritten
-    is_possible: dict[RowFault, bool] = {
-        "missing": deletes or are_rewritten,
-        "changed": updates or are_rewritten,
-        "outdated": updates,
-        "returned": deletes,
-        "duplicated": "inserts" in table.activity,
-    }
-    for fault, is_excused in is_possible.items():
-        if count := getattr(table, fault):
-            yield RowChange(fault, count, "before-handover", possible=count if is_excused else 0)

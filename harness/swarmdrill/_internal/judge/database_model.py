@@ -1,12 +1,14 @@
-"""Define what the checks know about a database. The records name objects, but hold no row, key or password.
+"""Define what the checks know about a database. Saved records name objects, but hold no row, key or password.
 
 The writer is swarmdrill's own client, which commits numbered writes to two tables. A write is acknowledged once the
 database has confirmed its commit.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Annotated, Literal
+
+from pydantic import Field
 
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.judge.database_object_model import LeftOut, Objects
@@ -96,13 +98,16 @@ class TableDifference:
     outdated: int = 0  # they have a value from before the last backup
     returned: int = 0  # they were deleted before the last backup
     duplicated: int = 0
-    # Earlier versions recorded these two in place of `changes`: the application's kinds of write around the backups,
-    # and the most rows that it may have updated or deleted since the restore.
+    # Only early versions filled in these two.
     activity: tuple[Activity, ...] = ()
     rewritten: int = 0
     changes: tuple[RowChange, ...] = ()
     columns: tuple[Text, ...] = ()  # those that differ in a sample of the rows
     was_drained: bool = False  # its missing rows were deleted, as from a queue, and not dropped with the table
+    # The hashes of the keys of the rows that changed after the handover. They could be guessed, so they are not saved.
+    later_keys: Annotated[Mapping[RowFault, Sequence[int]], Field(exclude=True)] = field(
+        default_factory=dict, repr=False, compare=False
+    )
 
 
 @dataclass(frozen=True)

@@ -54,7 +54,10 @@ def explain_doubt(contents: Contents) -> str:
             or [each.pattern for each in objects.left_out],
         )
     if unread := [*dict.fromkeys((*contents.unread, *objects.unread))]:
-        return message("These could not always be read, and were not compared: {names:,}", names=abridge(unread))
+        return message(
+            "These could not always be read, and were not compared: {names:,}. Let the `admin` account read them.",
+            names=abridge(unread),
+        )
     return ""
 
 

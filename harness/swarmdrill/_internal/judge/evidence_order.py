@@ -19,7 +19,7 @@ from swarmdrill._internal.judge.database_contents import count_deleted_rows, cou
 from swarmdrill._internal.judge.database_model import Database
 from swarmdrill._internal.judge.databases import DatabaseComparison, compare_databases
 from swarmdrill._internal.judge.file_conditions import Condition, condition_of
-from swarmdrill._internal.judge.later_changes import explain_doubt, find_discarded_data
+from swarmdrill._internal.judge.later_changes import explain_doubt, find_discarded_data, list_excesses
 from swarmdrill._internal.judge.moments import Fate
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.other_servers import ADD_QUERY, FIX_NAME, describe_layout, is_judged_by_query
@@ -221,6 +221,8 @@ def _application_may_hide_a_loss(evidence: Evidence) -> str:
 
 
 def _later_changes_are_unexplained(evidence: Evidence) -> str:
+    if _database_doubt(evidence) or _application_may_hide_a_loss(evidence):  # no control would settle these
+        return ""
     return next(filter(None, (explain_doubt(each, evidence.all_parts) for each in evidence.parts)), "")
 
 
@@ -421,10 +423,12 @@ def weigh(evidence: Evidence) -> tuple[Coverage, str]:
 
 
 def advise_on_doubt(evidence: Evidence) -> Message | None:
-    """Return how to prove a store that is not proven; None if there is nothing to add to its explanation."""
+    """Return how to prove a store that is not proven; None if its explanation says that."""
     rule = next(rule for rule, _ in ORDER_OF_EVIDENCE if rule(evidence))
     if rule is _was_not_read:
-        return None
+        if evidence.store.unsupported:
+            return message("If it is shared storage, list it under lab.shares, so that the lab can destroy it.")
+        return message("Make sure that a task with your own image mounts it, and keeps running after the restore.")
     if rule is _server_may_lack_its_data:
         in_use = copies_in_use(evidence.store, evidence.baseline, evidence.now)
         return FIX_NAME if any(copy.layout_of(original) == "new-set" for original, _, copy in in_use) else ADD_QUERY
@@ -433,15 +437,25 @@ def advise_on_doubt(evidence: Evidence) -> Message | None:
     if rule is _later_changes_are_unexplained:
         if any(each.control and not each.control.was_tried for each in evidence.parts):
             return message("Fix the other problems first. The next drill then runs a control.")
+        excesses = [each for part in evidence.parts for each in list_excesses(part)]
+        if any(each.problem for each in excesses):
+            return message(
+                "Keep all of the stack's data on disk, in named volumes or lab.shares, so that a control can run."
+            )
         return message(
             "Check that the backup has everything that the application reads as it starts, such as an index or a lock "
-            "file. Only if you can lose the deleted data for good, list it under `ignore`."
+            "file. If a job picks its data by chance or by the clock, turn that job off for the drill."
         )
     if rule in _ADVICE_BY_RULE:
         return _ADVICE_BY_RULE[rule]
     contents = (each.required_contents for each in evidence.databases if each.required_contents)
     if rule is _application_may_hide_a_loss or any(count_rows(each, Fate.UNPROVEN) for each in contents):
         return message("Scale the application to 0 before the restore, and start it only when all data is back.")
+    if any(
+        each.database.is_listed and (each.unread_reason or each.state.lost_integrity_check)
+        for each in evidence.databases
+    ):
+        return message("Make sure that the database runs after the restore, and that its `admin` account can read it.")
     if _database_doubt(evidence):
         return None
     if _other_data_locations(evidence):

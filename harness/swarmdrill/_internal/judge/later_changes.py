@@ -1,12 +1,11 @@
-"""Judge the unexplained changes after the handover against the control, which excuses as many as it made itself."""
+"""Judge the changes after the handover against the control, which excuses the rows and files that it changed too."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import get_args
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge import earlier_recordings
-from swarmdrill._internal.judge.control_model import ChangeKind
+from swarmdrill._internal.judge.control_model import ChangeKind, ControlChange
 from swarmdrill._internal.judge.database_contents import describe_rows
 from swarmdrill._internal.judge.database_objects import abridge, to_ignore_pattern
 from swarmdrill._internal.judge.moments import Fate
@@ -23,29 +22,31 @@ class Excess:
     change: LaterChange
     fate: Fate
     in_control: int = 0
+    excused: int = 0
     problem: str = ""  # why no control counts for it
 
     @property
     def count(self) -> int:
-        return self.change.count - self.in_control
+        return self.change.count - self.excused
 
 
 def list_excesses(part: RestoredPart) -> list[Excess]:
-    if part.control is None:
-        return []
     control = part.in_control
-    counts = {(each.area, each.kind): each.count for each in (control.changes if control else ())}
-    changed_areas = {area for area, _ in counts}
+    by_area = {(each.area, each.kind): each for each in (control.changes if control else ())}
+    changed_areas = {each.area for each in by_area.values() if each.count}
     excesses = []
     for change in part.unexplained:
-        in_control = counts.get((change.area, change.kind), 0)
+        made = by_area.get((change.area, change.kind), ControlChange(change.area, change.kind, 0))
+        excused = made.count if made.shared is None else made.shared
         if part.is_initialised_anew:
             excesses.append(Excess(change, Fate.LOST))
         elif problem := _explain_missing_control(part, change.area):
             excesses.append(Excess(change, Fate.UNPROVEN, problem=problem))
-        elif change.count > in_control:
-            is_close = change.count - in_control <= FEW and (change.area in changed_areas or change.is_rotation)
-            excesses.append(Excess(change, Fate.UNPROVEN if is_close else Fate.LOST, in_control))
+        elif change.count > excused:
+            in_control = max(made.count, excused)
+            have_both_changed = bool(excused) or change.area in changed_areas or change.is_rotation
+            is_close = have_both_changed and change.count - in_control <= FEW
+            excesses.append(Excess(change, Fate.UNPROVEN if is_close else Fate.LOST, in_control, excused))
     return excesses
 
 
@@ -76,8 +77,14 @@ def find_discarded_data(part: RestoredPart, parts: Sequence[RestoredPart]) -> It
 
 
 def _explain_loss(part: RestoredPart, parts: Sequence[RestoredPart]) -> Message | None:
-    if part.control is None and (text := earlier_recordings.explain_loss(part, parts)):
-        return text
+    deleted = [each for each in list_excesses(part) if each.change.kind == "deleted"]
+    if part.control is None and deleted and (absent := _list_lacking(part, parts)):  # recorded before controls existed
+        return message(
+            "{name} came back, but {absent:,} did not, and the application then discarded data: {changes:;}",
+            name=part.name,
+            absent=absent,
+            changes=_describe(deleted),
+        )
     if part.is_initialised_anew:
         files = [
             message("replaced files: {number}", number=sum(each.count for each in filter(kind_of_change, part.files)))
@@ -106,35 +113,39 @@ def _advise_on_loss(part: RestoredPart) -> Message | None:
 
 def explain_doubt(part: RestoredPart, parts: Sequence[RestoredPart]) -> str:
     """Return why the later changes leave a part not proven; empty if they do not."""
-    if part.control is None:
-        return earlier_recordings.explain_doubt(part, parts)
     doubts = [each for each in list_excesses(part) if each.fate is Fate.UNPROVEN]
     if unjudged := [each for each in doubts if each.problem]:
         return _describe_unjudged(unjudged)
     if not doubts:
         return _explain_common_gap(part, parts)
     return message(
-        "It came back, but then changed a little more than the control: {changes:;}", changes=_describe(doubts)
+        "It came back, but then changed differently from the control: {changes:;}", changes=_describe(doubts)
     )
+
+
+def _list_lacking(part: RestoredPart, parts: Sequence[RestoredPart]) -> list[str]:
+    """Return the data that the part's application may read, and that neither the restore nor a control had."""
+    lacking = (each for each in parts if not each.is_back and (not each.in_control or each.in_control.lost_areas))
+    related = (each for each in lacking if not (each.services and part.services) or each.services & part.services)
+    return sorted({each.name for each in related})
 
 
 def _explain_common_gap(part: RestoredPart, parts: Sequence[RestoredPart]) -> str:
     """Doubt a control that agrees, but lacked the same data as the restore, such as an anonymous volume."""
-    lacking = (each for each in parts if not each.is_back and (not each.in_control or each.in_control.lost_areas))
-    names = {each.name for each in lacking if not (each.services and part.services) or each.services & part.services}
+    names = _list_lacking(part, parts)
     if not names or not part.unexplained or list_excesses(part):
         return ""
     return message(
         "It changed as much in the control, but that lacked {absent:,} too. Keep that data in a named volume and "
         "restore it, or add it to data.exclude.",
-        absent=sorted(names),
+        absent=names,
     )
 
 
 def find_unjudged_deletions(part: RestoredPart) -> Iterator[NotChecked]:
-    """Report the deletions whose control was impossible or broke. They rule out a pass."""
+    """Report the unusual deletions whose control was impossible or broke. They rule out a pass in any drill."""
     unjudged = [each for each in list_excesses(part) if each.problem and each.change.kind in ("deleted", "dropped")]
-    unjudged = [each for each in unjudged if not each.change.is_rotation or each.count > FEW]
+    unjudged = [each for each in unjudged if not each.change.is_usual]
     if unjudged and part.is_back and part.control and part.control.was_tried:
         offer = _offer_ignore(part, [each.change.area for each in unjudged])
         why = message("{doubt}. {advice}", doubt=_describe_unjudged(unjudged), advice=offer)
@@ -168,18 +179,22 @@ def _describe_unjudged(excesses: Sequence[Excess]) -> Message:
 
 def _describe(excesses: Sequence[Excess]) -> list[str]:
     """Describe each table by itself, and all directories together, because their names are private."""
-    pairs = [_describe_rows(each) for each in excesses if each.change.total]
+    descriptions = [(*_describe_rows(each), [each]) for each in excesses if each.change.total]
     for kind in get_args(ChangeKind):
         if files := [each for each in excesses if not each.change.total and each.change.kind == kind]:
             in_control = message("{text}", text=str(sum(each.in_control for each in files)))
-            pairs.append((_describe_files(kind, sum(each.change.count for each in files)), in_control))
+            descriptions.append((_describe_files(kind, sum(each.change.count for each in files)), in_control, files))
+    return abridge([_contrast(*each) for each in descriptions])
+
+
+def _contrast(restored: Message, control: Message, excesses: Sequence[Excess]) -> Message:
     if excesses[0].problem:
-        return abridge([restored for restored, _ in pairs])
-    return abridge(
-        [
-            message("after your restore, {restored}; after a perfect restore, {control}", restored=one, control=other)
-            for one, other in pairs
-        ]
+        return restored
+    if any(each.excused < each.in_control for each in excesses):
+        number = sum(each.count for each in excesses)
+        control = message("{control}, but it keeps {number} that your restore does not", control=control, number=number)
+    return message(
+        "after your restore, {restored}; after a perfect restore, {control}", restored=restored, control=control
     )
 
 

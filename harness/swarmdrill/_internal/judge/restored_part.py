@@ -5,10 +5,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from swarmdrill._internal.judge.control_model import ChangeKind, Control, ControlPart
+from swarmdrill._internal.judge.control_model import ChangeKind, Control, ControlPart, PartId
 from swarmdrill._internal.judge.data_model import FileGroup
 from swarmdrill._internal.judge.database_contents import changes_of, count_matching_rows
-from swarmdrill._internal.judge.database_model import Contents, Database
+from swarmdrill._internal.judge.database_model import Contents, Database, RowChange, TableDifference
 from swarmdrill._internal.judge.file_conditions import Condition, condition_of
 from swarmdrill._internal.judge.moments import Fate
 
@@ -24,6 +24,7 @@ class LaterChange:
     count: int
     total: int = 0  # the rows that a table should have; 0 for a directory
     is_rotation: bool = False  # the deleted files have successors, as the parts of a log do
+    is_usual: bool = False  # the application was measured to make that many
 
 
 @dataclass(frozen=True)
@@ -41,10 +42,13 @@ class RestoredPart:
     control: Control | None = None  # None in a recording of a version without controls
 
     @property
+    def id(self) -> PartId:
+        return self.name, self.original_machine, self.stores
+
+    @property
     def in_control(self) -> ControlPart | None:
-        identity = self.name, self.original_machine, self.stores
         parts = self.control.parts if self.control else ()
-        return next((each for each in parts if (each.name, each.machine, each.stores) == identity), None)
+        return next((each for each in parts if each.id == self.id), None)
 
     @property
     def lost_schema_version(self) -> bool:
@@ -52,8 +56,9 @@ class RestoredPart:
 
     @cached_property
     def unexplained(self) -> list[LaterChange]:
-        """The changes that exceed the application's measured rate, other than a few updates."""
-        return [*(_find_unexplained_rows(self.contents) if self.contents else _find_unexplained_files(self.files))]
+        """The changes that need a control: all but a few updates."""
+        changes = _find_unexplained_rows(self.contents) if self.contents else _find_unexplained_files(self.files)
+        return [each for each in changes if self.control or not each.is_usual]  # earlier recordings went by the rate
 
     @cached_property
     def is_initialised_anew(self) -> bool:
@@ -79,10 +84,15 @@ def _find_unexplained_rows(contents: Contents) -> Iterator[LaterChange]:
         changes = changes_of(table, Fate.CHANGED_LATER)
         deleted = [each for each in changes if each.fault == "missing"]
         updated = [each for each in changes if each.fault != "missing"]
-        if not all(each.is_usual for each in deleted):
-            yield LaterChange(table.name, "deleted", sum(each.count for each in deleted), table.expected)
-        if sum(each.count for each in updated if not each.is_usual) > allowed_updates:
-            yield LaterChange(table.name, "updated", sum(each.count for each in updated), max(table.expected, 1))
+        if deleted:
+            yield _sum_up(table, "deleted", deleted)
+        if sum(each.count for each in updated) > allowed_updates:
+            yield _sum_up(table, "updated", updated)
+
+
+def _sum_up(table: TableDifference, kind: ChangeKind, changes: Sequence[RowChange]) -> LaterChange:
+    count, is_usual = sum(each.count for each in changes), all(each.is_usual for each in changes)
+    return LaterChange(table.name, kind, count, max(table.expected, 1), is_usual=is_usual)
 
 
 def _find_unexplained_files(files: Sequence[FileGroup]) -> Iterator[LaterChange]:
@@ -91,12 +101,12 @@ def _find_unexplained_files(files: Sequence[FileGroup]) -> Iterator[LaterChange]
         if group.moment == "application" and (kind := kind_of_change(group)):
             by_area[group.directory, kind].append(group)
     for (area, kind), groups in by_area.items():
-        unusual = [each for each in groups if not each.is_usual]
-        allowed = FEW if kind == "updated" else 0
-        if sum(each.count for each in unusual) > allowed:
-            are_rotated = (each.replaced if each.content == "absent" else each.busy for each in unusual)
+        count = sum(each.count for each in groups)
+        if kind != "updated" or count > FEW:
+            are_rotated = (each.replaced if each.content == "absent" else each.busy for each in groups)
             is_rotation = kind == "deleted" and all(are_rotated)
-            yield LaterChange(area, kind, sum(each.count for each in groups), is_rotation=is_rotation)
+            is_usual = all(each.is_usual for each in groups) or (is_rotation and count <= FEW)
+            yield LaterChange(area, kind, count, is_rotation=is_rotation, is_usual=is_usual)
 
 
 def _are_rows_new(contents: Contents) -> bool:

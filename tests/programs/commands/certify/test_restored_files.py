@@ -15,7 +15,7 @@ from swarmdrill._internal.judge.data_model import DataBaseline, DataState, NodeC
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
-from swarmdrill._internal.pipeline.control.counts import count_file_changes
+from swarmdrill._internal.pipeline.control.changes import find_file_changes, list_later_files
 from swarmdrill._internal.pipeline.data import nodes
 from swarmdrill._internal.pipeline.data.file_names import name_differing_files
 from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests
@@ -58,8 +58,10 @@ def restore(tmp_path):
         )
         record, scan = RestoreRecord(readings, final.period), nodes.Scan(copy, final.manifests[PLACE])
         paths = original.compare(scan, record)
-        changes = count_file_changes(original.reference, scan_after(f"rm -rf *; {UNPACK}; {in_control}"))
-        control = Control((ControlPart("volume files", "node", ("files",), changes),))
+        changes = find_file_changes(original.reference, scan_after(f"rm -rf *; {UNPACK}; {in_control}"))
+        control = Control(
+            (ControlPart("volume files", "node", ("files",), changes.compare_with(list_later_files(paths))),)
+        )
         data = DataBaseline((Store("volume", "files", "", "files"),), (copy,), survived={})
         now = Observation({}, data=DataState((replace(copy, files={"node": tuple(paths)}),), control=control))
         checkpoint = Checkpoint("restore", Baseline(Observation({}), data=data), now, (check_id(check_data),))
@@ -75,9 +77,9 @@ def restore(tmp_path):
     return run
 
 
-def test_usual_deletions_and_write_and_rename_are_counted(restore):
+def test_deletions_and_write_and_rename_are_counted(restore):
     work = APPLICATION, "rm spool/[45]; echo z > new; mv new config; chmod 700 tmp"
-    result = restore((RESTORE, UNPACK), work, during_backup="rm spool/[123]", in_control="chmod 700 tmp")
+    result = restore((RESTORE, UNPACK), work, during_backup="rm spool/[123]", in_control="rm spool/[45]; chmod 700 tmp")
     assert (result.reasons, result.names) == ([], [])
     assert result.detail == "matching files: 5; 2 deleted afterwards; the application changed 1 afterwards"
 
@@ -88,12 +90,14 @@ def test_usual_deletions_and_write_and_rename_are_counted(restore):
         ("rm spool/*", "rm spool/*", []),
         ("rm spool/*", ":", ["data-discarded"]),
         ("rm spool/*", "rm spool/1", ["data-not-proven"]),
+        ("rm spool/1", "rm spool/[2-9]", ["data-not-proven"]),
+        ("rm spool/1", "rm spool/*", []),
         ("rm photos/*", "rm spool/*", ["data-discarded"]),
         (": > config", ":", ["data-discarded"]),
         ("rm -r *; echo z > config", "rm -r *; echo z > config", ["data-discarded"]),
     ],
 )
-def test_control_excuses_only_what_it_did_in_the_same_directory(restore, work, in_control, reasons):
+def test_control_excuses_only_the_files_that_it_changed(restore, work, in_control, reasons):
     assert restore((RESTORE, UNPACK), (APPLICATION, work), in_control=in_control).reasons == reasons
 
 

@@ -84,6 +84,12 @@ def test_cache_that_was_emptied_and_refilled_is_offered(moment, cause, explanati
     assert explanation in advice
 
 
+@pytest.mark.parametrize("rows", [{"changed": 40}, {"changed": 39, "missing": 1}])
+def test_table_with_one_differing_column_is_not_offered(rows):
+    users = replace(table("users", "application", **rows), expected=40, columns=("avatar",))
+    assert "ignore:" not in advise(users, cause=Cause.DATA_DISCARDED)
+
+
 def test_routine_clean_up_is_not_offered():
     pending = replace(table("pending", "application", missing=1), expected=1)
     assert pasted(advise(KEYS, pending))["ignore"] == ["shop.keys"]

@@ -1,9 +1,12 @@
 """A wrong row is judged by who could write when it went wrong, and every row ends in one count."""
 
+from dataclasses import replace
+from unittest.mock import patch
 from uuid import uuid4
 
 import pytest
 from hypothesis import HealthCheck, given, settings, strategies as st
+from pydantic import TypeAdapter
 
 from fakes.simulator.commands.database import write_rows
 from swarmdrill._internal.judge.control_model import Control, ControlChange, ControlPart
@@ -17,12 +20,19 @@ from swarmdrill._internal.judge.later_changes import (
     list_excesses,
 )
 from swarmdrill._internal.judge.restored_part import RestoredPart
-from swarmdrill._internal.pipeline.control.counts import count_row_changes, find_lost_tables
+from swarmdrill._internal.pipeline.control.changes import (
+    ControlRun,
+    find_lost_tables,
+    find_row_changes,
+    list_later_rows,
+)
 from swarmdrill._internal.pipeline.data.databases.agent.protocol import ROW, Reading
 from swarmdrill._internal.pipeline.data.databases.comparison import History, compare_contents
+from swarmdrill._internal.pipeline.data.databases.row_counts import RowCounter
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.restore_timeline import Period, Timeline
 
+PART = ControlPart("db", "", ())
 WEB = frozenset({"web"})
 RESTORE, BOTH, APPLICATION = Period(5, restore_worked=True), Period(5, WEB, restore_worked=True), Period(5, WEB)
 
@@ -80,7 +90,7 @@ def test_changes_after_the_handover_are_the_applications(restore):
 
 def test_one_row_is_lost_if_the_application_was_stopped(restore):
     contents = restore((RESTORE, orders(missing=1)), (APPLICATION, orders(missing=6)), deletes=10)
-    assert differences(contents) == {"lost": 1, "changed_later": 5}
+    assert differences(contents, deleted=5) == {"lost": 1, "changed_later": 5}
     assert list_damage(contents) == ["table t lacks 1 of 1000 rows"]
 
 
@@ -114,7 +124,7 @@ def test_the_servers_statistics_explain_a_limited_number(restore, snapshot, miss
 
 @pytest.mark.parametrize(
     ("period", "missing", "deletes", "fate"),
-    [(RESTORE, 1, 10, "lost"), (BOTH, 1, 0, "lost"), (BOTH, 100, 10, "lost"), (BOTH, 5, 10, "changed_later")],
+    [(RESTORE, 1, 10, "lost"), (BOTH, 1, 0, "lost"), (BOTH, 100, 10, "lost"), (BOTH, 5, 10, "lost")],
 )
 def test_a_later_step_is_judged_again(restore, period, missing, deletes, fate):
     contents = restore((RESTORE, orders()), (period, orders(missing)), (APPLICATION, orders(missing)), deletes=deletes)
@@ -141,13 +151,57 @@ def test_a_control_is_a_bounded_excuse(restore, period, final, control, result):
     assert any(find_discarded_data(part_of(contents, **control), [])) is ("lost" in result)
 
 
-@pytest.mark.parametrize(("final", "fate"), [(["a", "b", "new"], "changed_later"), (["a", "b"], "lost")])
-def test_an_update_in_a_table_without_a_key_is_no_deletion(snapshot, final, fate):
+def judge_by_rows(contents, run):
+    part = replace(part_of(contents), control=run.compare_with({PART.id: list_later_rows(contents)}))
+    return {each.fate.name: each.count for each in list_excesses(part)}
+
+
+@pytest.mark.parametrize(
+    ("final", "readings", "result"),
+    [
+        (orders(30), [orders(), orders(500)], {}),
+        (orders(30), [orders(30), orders()], {}),
+        (orders(30), [orders()[30:]], {"UNPROVEN": 30}),
+        (orders(30)[1:], [orders(500)], {"UNPROVEN": 1}),
+        (orders(41), [orders()[30:]], {"LOST": 41}),
+        (orders(30), [orders(changed=1000)], {"LOST": 30}),
+        (orders(changed=30), [orders()[30:]], {}),
+        (orders(changed=30), [orders(30)], {"LOST": 30}),
+    ],
+)
+def test_a_control_excuses_only_the_rows_that_it_changed(restore, snapshot, final, readings, result):
+    run = ControlRun()
+    for rows in readings:
+        run.add(PART, find_row_changes(History(last_backup=(snapshot(orders()),)), snapshot(rows)))
+    assert judge_by_rows(restore((RESTORE, orders()), (APPLICATION, final)), run) == result
+
+
+def test_a_control_without_the_excluded_stores_excuses_updates_but_no_deletions(restore, snapshot):
+    final, run = orders(missing=2, changed=30), ControlRun({PART.id: PART})
+    run.add_updates(PART, find_row_changes(History(last_backup=(snapshot(orders()),)), snapshot(final)))
+    assert judge_by_rows(restore((RESTORE, orders()), (APPLICATION, final)), run) == {"LOST": 2}
+
+
+def test_hashes_of_keys_are_not_saved(restore):
+    contents = restore((RESTORE, orders()), (APPLICATION, orders(1)))
+    (key,) = contents.tables[0].later_keys["missing"]
+    assert str(key) not in TypeAdapter(type(contents)).dump_json(contents).decode()
+
+
+def test_usual_deletions_without_a_valid_control_are_only_not_proven(restore):
+    part = part_of(restore((RESTORE, orders()), (APPLICATION, orders(5)), deletes=10), problem="no space")
+    assert "no space" in explain_doubt(part, [])
+    assert not any(find_unjudged_deletions(part))
+
+
+@pytest.mark.parametrize(("final", "is_unknown"), [(["a", "b", "new"], False), (["a", "b"], True)])
+def test_an_update_in_a_table_without_a_key_rules_out_no_verdict(snapshot, final, is_unknown):
     backup, handover, end = (snapshot([(each, each) for each in rows]) for rows in ("abc", "abc", final))
     for each in (backup, handover, end):  # the whole row stands in for its key
         each.rows_file.write_bytes(b"".join(ROW.pack(key, key, 0) for key, _, _ in next(each.read_rows("table t"))))
     timeline = Timeline.of([RESTORE, APPLICATION], [0, 1], WEB, "erased")
-    assert differences(compare_contents(History(None, (), (backup,), (handover,), timeline), end)) == {fate: 1}
+    contents = compare_contents(History(None, (), (backup,), (handover,), timeline), end)
+    assert any(find_unjudged_deletions(part_of(contents, problem="no space"))) is is_unknown
 
 
 @pytest.mark.parametrize(("missing", "lost"), [(10, 0), (200, 200)])
@@ -172,9 +226,15 @@ def test_only_a_control_excuses_an_index_that_the_application_drops(snapshot, ca
     backup.reading.objects["index i"] = "1"
     timeline = Timeline.of([RESTORE, APPLICATION], [0, 1], WEB, "erased")
     contents = compare_contents(History(None, (), (backup,), (backup if came_back else without,), timeline), without)
-    changes = count_row_changes(History(last_backup=(backup,)), without if control_drops_it else backup)
+    changes = find_row_changes(History(last_backup=(backup,)), without if control_drops_it else backup)
     part = RestoredPart(
-        "db", "", (), True, True, contents=contents, control=Control((ControlPart("db", "", (), changes),))
+        "db",
+        "",
+        (),
+        True,
+        True,
+        contents=contents,
+        control=Control((ControlPart("db", "", (), changes.compare_with(list_later_rows(contents))),)),
     )
     texts = [*list_damage(contents), *(each.text for each in find_discarded_data(part, []))]
     assert ("index i is missing" not in "".join(texts)) is (came_back and control_drops_it)
@@ -246,3 +306,18 @@ def test_every_row_ends_in_exactly_one_count(snapshot, before, later, skipped, p
     assert counts["rows_matched"] <= final.count("table t")
     if before and not contents.rows:
         assert "table t" in (*contents.missing, *contents.unread, *contents.uncompared)
+
+
+@settings(deadline=None, database=None, max_examples=100, suppress_health_check=list(HealthCheck))
+@given(
+    st.lists(st.tuples(st.sampled_from([20, 20, 19, 2, 0]), ROWS.map(lambda rows: rows[:2])), min_size=6, max_size=6)
+)
+def test_counting_untouched_rows_in_bulk_changes_no_result(snapshot, tables):
+    initial, previous, before, after, handover, final = (
+        snapshot([*orders()[10 : 10 + size], *rows], 10) for size, rows in tables
+    )
+    timeline = Timeline.of([BOTH, BOTH], [0, 1], WEB, "erased")
+    history = History(initial, (previous,), (before, after), (handover,), timeline)
+    with patch.object(RowCounter, "_add_untouched_rows", lambda _self, part, _counts: part):
+        one_by_one = compare_contents(history, final)
+    assert compare_contents(history, final) == one_by_one

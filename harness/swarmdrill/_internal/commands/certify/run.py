@@ -108,10 +108,12 @@ def run_drill(
     loaded_images: Collection[str] = (),
     on_lab_ready: Callable[[DrillContext], None] = lambda _: None,
     on_disaster: Callable[[CausedDisaster], None] = lambda _: None,
+    discards_lab: bool = False,
 ) -> DrillOutcome:
     """Run one drill. Raises UsageProblem if the stack or a preparation step fails.
 
     Its machines cannot be reused, unless the two callbacks save their state (`retry.attempts`).
+    If the caller `discards_lab` unseen, the last control need not put the restored data back.
     """
     began = time.time()
     context = DrillContext.create(request, cluster, client)
@@ -132,7 +134,7 @@ def run_drill(
                 _destroy_and_restore(progress, disaster)
                 _run_further_rounds(progress, disaster)
                 _check_next_start(progress)
-                _run_controls(progress)
+                _run_controls(progress, discards_lab=discards_lab)
     except (ConditionNotMet, LabBroken) as problem:
         restore_count = len(context.journal.recovery_times)  # each restore adds an entry
         _record_abort(context, problem, during_disaster=progress.disaster_count > restore_count)
@@ -281,7 +283,7 @@ def _check_next_start(progress: _Progress) -> None:
         journal.findings += (each for each in checkpoint.assess().failures if each.cause is Cause.FAILS_AT_RESTART)
 
 
-def _run_controls(progress: _Progress) -> None:
+def _run_controls(progress: _Progress, *, discards_lab: bool = False) -> None:
     """Run the controls on which the verdict depends. They come last, because they restart every task."""
     journal = progress.deployment.context.journal
     for request, index, round_number in progress.controls:
@@ -289,7 +291,8 @@ def _run_controls(progress: _Progress) -> None:
             return
         try:
             is_last = request is progress.controls[-1][0]
-            for each in judge_by_control(progress.deployment, request, index, is_last=is_last):
+            puts_back = not (is_last and discards_lab)
+            for each in judge_by_control(progress.deployment, request, index, is_last=is_last, puts_back=puts_back):
                 in_round = message("round {number}: {why}", number=round_number, why=each.text)
                 journal.findings.append(replace(each, text=in_round) if round_number > 1 else each)
         except NoValidControl as problem:

@@ -1,30 +1,35 @@
 """Run the restored swarm's services on the lab's own copy, and read what they do to it."""
 
 import time
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.messages import NO_MESSAGE, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
-from swarmdrill._internal.judge.control_model import Control, ControlPart
+from swarmdrill._internal.judge.control_model import ControlPart, PartId
 from swarmdrill._internal.judge.observation import Service
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.services import stable_tasks
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.control import counts
+from swarmdrill._internal.pipeline.control import changes
+from swarmdrill._internal.pipeline.control.changes import Changes
 from swarmdrill._internal.pipeline.control.lab_copy import list_containers, list_copies, read_server
 from swarmdrill._internal.pipeline.control.services import ControlServices
 from swarmdrill._internal.pipeline.data import commands
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
+from swarmdrill._internal.pipeline.data.long_work import READ, reporting_progress
+from swarmdrill._internal.pipeline.data.nodes import READ_SECONDS
 from swarmdrill._internal.pipeline.data.store_archives import Copy, StoreArchives
 from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.recovery import create_observer, wait_for_services
 
 _SERVER_SECONDS = 45
+_STABLE_SECONDS = 5  # for which the tasks must have run at a reading
+_READING_PAUSE_SECONDS = 4
 _DISCOVERY_SECONDS = 1  # for a healthy task to become known on the other nodes
 
 
@@ -46,28 +51,78 @@ class Experiment:
         self._services = ControlServices(self._context.cluster, restored, self._copy, jobs)
         self._left_by_restore: StoreArchives | None = None
         self._servers = [each for each in tracker.databases.readable if not each.found.sqlite]
+        self._at_start: dict[str, tuple[set[str], Changes]] = {}  # by server: the lost tables, and earlier changes
 
-    def run(self, seconds: float) -> Control:
-        """Let the application run for at least `seconds`. Call `undo` afterwards, also if it fails."""
-        cluster, services = self._context.cluster, self._services
-        left_by_restore = StoreArchives(cluster, self._sources)
-        services.stop(gently={each.found.task.service for each in self._servers if each.first.in_memory})
-        left_by_restore.save(cluster)
+    @property
+    def excluded_copies(self) -> list[Copy]:
+        return [
+            (store, location) for store, location in self._sources if store.policy == "excluded" and not store.is_listed
+        ]
+
+    def save_restored_data(self) -> None:
+        """Stop the services, and keep their data. Call `undo` in the end, also if this fails."""
+        left_by_restore = StoreArchives(self._context.cluster, self._sources)
+        self._services.stop(gently={each.found.task.service for each in self._servers if each.first.in_memory})
+        left_by_restore.save(self._context.cluster)
         self._left_by_restore = left_by_restore
-        self._archives.load(cluster, self._sources)
+
+    def start(self, left_empty: Collection[Copy] = ()) -> None:
+        """Replace the data with the lab's copy, and start the servers and then the application."""
+        services = self._services
+        services.stop()
+        self._archives.load(self._context.cluster, self._sources, left_empty)
         servers = services.running.keys() & {each.found.task.service for each in self._servers}
         services.start(servers)
-        at_start = self._read_servers()
+        self._check_servers(self._read_servers())
         self._wait_until_reachable(servers)
         services.start(services.running.keys() - servers)
         services.start_jobs()
-        self.wait_for_services(seconds)
-        if self._sources.keys() - list_copies(self._context, list_containers(self._context)):
+
+    def watch(
+        self, seconds: float, record: Callable[[ControlPart, Changes], None], list_pending: Callable[[], set[PartId]]
+    ) -> float:
+        """Read the data until no part is pending, or the application has run for `seconds`. Return how long it ran."""
+        cluster = self._context.cluster
+        self.wait_for_services(_STABLE_SECONDS)
+        began = time.monotonic() - _STABLE_SECONDS
+        pending: set[PartId] | None = None  # the first reading has all parts
+        next_reading_at = began
+
+        def poll() -> Answer[float]:
+            nonlocal pending, next_reading_at
+            if (now := time.monotonic()) >= next_reading_at:
+                for part, found in self._read(pending):
+                    record(part, found)
+                pending = list_pending()
+                if not pending or now >= began + seconds:
+                    return Done(now - began)
+                pause = max(_READING_PAUSE_SECONDS, time.monotonic() - now)  # readings slow the application down
+                next_reading_at = min(time.monotonic() + pause, began + seconds)
+            return NotYet(message("the application runs for up to {seconds:.0f} s", seconds=seconds))
+
+        what = message("the control has made the same changes")
+        elapsed = cluster.wait(what, poll, seconds=seconds + READ_SECONDS)
+        if pending:  # a stack that has stopped working keeps its data too
+            self.wait_for_services(_STABLE_SECONDS)
+        return elapsed
+
+    def _read(self, wanted: Collection[PartId] | None) -> list[tuple[ControlPart, Changes]]:
+        context = self._context
+        if wanted is None and self._sources.keys() - list_copies(context, list_containers(context)):
             raise LabBroken(message("its tasks did not start on the nodes that have their data"))
         # The restored application got these requests too, and they can set its work off.
-        commands.run_queries(self._context.declared, cluster, self._tracker.baseline.stores)
-        databases = [self._read_database(each, at_start) for each in self._tracker.databases.readable]
-        return Control((*databases, *self._read_files()), seconds)
+        commands.run_queries(context.declared, context.cluster, self._tracker.baseline.stores)
+        databases = {
+            ControlPart(str(each.describe()), each.machine, each.stores): each
+            for each in self._tracker.databases.readable
+        }
+        with reporting_progress(READ, message("comparing files and rows")):
+            found = [
+                self._read_database(part, each) for part, each in databases.items() if not wanted or part.id in wanted
+            ]
+            if not wanted or len(found) < len(wanted):
+                found += self._read_files()
+        return found
 
     def undo(self) -> None:
         """Put back the data and the specs that the restore left, without waiting for the services."""
@@ -79,11 +134,10 @@ class Experiment:
             self._services.put_back()
 
     def wait_for_services(self, seconds: float = 0) -> None:
-        """Wait for `seconds`, in which each task must have been healthy for as long as it was after the restore."""
+        """Wait until each task has been healthy for `seconds`, or for as long as it was after the restore."""
         observer = replace(create_observer(self._deployment, time.time()), read_only=True)
         self._services.wait_for_containers(self._services.running)
-        next_poll_at = time.monotonic() + seconds
-        pending = message("the application runs for {seconds:.0f} s", seconds=seconds)
+        next_poll_at, pending = time.monotonic(), NO_MESSAGE
 
         def poll() -> Answer[None]:
             nonlocal next_poll_at, pending
@@ -132,25 +186,34 @@ class Experiment:
             self._context.cluster.wait(message("the databases can be opened"), poll, seconds=_SERVER_SECONDS)
         return snapshots
 
-    def _read_database(self, database: TrackedDatabase, at_start: Mapping[str, Snapshot]) -> ControlPart:
-        key, history = database.found.key, database.history
-        part = ControlPart(str(database.describe()), database.machine, database.stores)
-        unread = replace(part, problem=message("it could not be read in the control"))
-        task = database.find_task(list_containers(self._context), self._new_names)
-        final = database.read(self._context.cluster, task, contents=True, quick=True) if task else None
-        if not final or final.reading.problem:
-            return unread
-        lost = counts.find_unread_tables(history, final)
-        if all(store.name != database.source for store, _ in self._sources):
-            lost.update(history.last_backup[0].tables)
-        elif not database.found.sqlite:
+    def _check_servers(self, at_start: Mapping[str, Snapshot]) -> None:
+        self._at_start = {}
+        for server in self._servers:
+            key, history = server.found.key, server.history
             at_copy = self._copy.servers.get(key)
-            if not at_copy or at_copy.reading.problem or key not in at_start:
-                return unread
-            lost |= counts.find_lost_tables(history, at_copy, at_start[key])
-        return replace(part, changes=counts.count_row_changes(history, final), lost_areas=tuple(sorted(lost)))
+            if at_copy and not at_copy.reading.problem and key in at_start:
+                # The copy may have caught a worker in the middle of a job, which it then finished.
+                earlier = changes.find_row_changes(history, at_copy) if server.first.in_memory else Changes()
+                self._at_start[key] = changes.find_lost_tables(history, at_copy, at_start[key]), earlier
 
-    def _read_files(self) -> Iterator[ControlPart]:
+    def _read_database(self, part: ControlPart, database: TrackedDatabase) -> tuple[ControlPart, Changes]:
+        key, history = database.found.key, database.history
+        unread = replace(part, problem=message("it could not be read in the control")), Changes()
+        if all(store.name != database.source for store, _ in self._sources):
+            return replace(part, lost_areas=tuple(sorted(history.last_backup[0].tables))), Changes()
+        task = database.find_task(list_containers(self._context), self._new_names)
+        if not task or not (database.found.sqlite or key in self._at_start):
+            return unread
+        now = database.read(self._context.cluster, task, contents=True, quick=True)
+        if now.reading.problem:
+            return unread
+        lost, earlier = self._at_start.get(key, (set(), Changes()))
+        found = changes.find_row_changes(history, now)
+        found.add(earlier)
+        now.rows_file.unlink()
+        return replace(part, lost_areas=tuple(sorted(lost | changes.find_unread_tables(history, now)))), found
+
+    def _read_files(self) -> Iterator[tuple[ControlPart, Changes]]:
         reader = self._tracker.create_restore_reader(self._context.roles)
         manifests = reader.read_files() if reader else {}
         references = {(each.copy.store, each.copy.machine): each.reference for each in self._tracker.list_originals()}
@@ -158,9 +221,9 @@ class Experiment:
             if reference := references.get((store.name, original)):
                 part = ControlPart(str(store), original, (store.name,))
                 if manifest := manifests.get((store.name, location)):
-                    yield replace(part, changes=counts.count_file_changes(reference, manifest))
+                    yield part, changes.find_file_changes(reference, manifest)
                 else:
-                    yield replace(part, problem=message("it could not be read in the control"))
+                    yield replace(part, problem=message("it could not be read in the control")), Changes()
 
 
 def match_copies(in_use: Collection[Copy], saved: Collection[Copy], old_names: Mapping[str, str]) -> dict[Copy, Copy]:

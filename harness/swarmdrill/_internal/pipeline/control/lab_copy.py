@@ -1,5 +1,7 @@
 """Take the lab's own copy of the stacks, on which a control can run later."""
 
+import os
+import posixpath
 from collections.abc import Sequence
 from pathlib import PurePosixPath
 
@@ -12,8 +14,10 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import DrillContext
 from swarmdrill._internal.pipeline.control.services import list_by_name, read_configs
 from swarmdrill._internal.pipeline.data.containers import VOLUMES, RunningContainer, running_containers
+from swarmdrill._internal.pipeline.data.databases.discovery import mount_holding
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
+from swarmdrill._internal.pipeline.data.long_work import COPIED, READ, reporting_progress
 from swarmdrill._internal.pipeline.data.store_archives import Copy, LabCopy, StoreArchives, frozen
 from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 
@@ -44,15 +48,33 @@ def _copy(context: DrillContext) -> LabCopy:
     servers = {}
     for database in (each for each in context.data_tracker.databases.readable if not each.found.sqlite):
         if task := database.find_task(running, {}):
+            if database.first.in_memory and database.first.lag:
+                _add_current_snapshot(context, database, task, archives)
             servers[database.found.key] = read_server(context, database, task)
     leader = wait_for_leader(cluster)
     specs = {name: each["Spec"] for name, each in list_by_name(leader, SERVICES).items()}
     return LabCopy(archives, specs=specs, configs=read_configs(leader), servers=servers)
 
 
+def _add_current_snapshot(
+    context: DrillContext, database: TrackedDatabase, task: RunningContainer, archives: StoreArchives
+) -> None:
+    """Replace the file of a server that saves periodically. If that fails, a control finds its copy outdated."""
+    with reporting_progress(COPIED, message("{text}", text=database.found.name)):
+        export = database.read(context.cluster, task, export=True)
+    path = export.reading.exported
+    mount = mount_holding(task, path) if path else None
+    for store, location in archives.paths:
+        if mount and (store.name, location) == (database.source, database.location(task.machine)):
+            os.truncate(export.rows_file, export.reading.exported_bytes)
+            archives.replace_file((store, location), posixpath.relpath(path, mount.target), export.rows_file)
+    export.rows_file.unlink(missing_ok=True)
+
+
 def read_server(context: DrillContext, database: TrackedDatabase, task: RunningContainer) -> Snapshot:
     """Read enough to tell what a crash loses. A server with a log can lose only whole tables, such as unlogged ones."""
-    return database.read(context.cluster, task, contents=True, quick=True, counts_only=not database.first.in_memory)
+    with reporting_progress(READ, message("{text}", text=database.found.name)):
+        return database.read(context.cluster, task, contents=True, quick=True, counts_only=not database.first.in_memory)
 
 
 def list_containers(context: DrillContext) -> list[RunningContainer]:

@@ -1,20 +1,23 @@
 """Decide whether a restore needs a control, run it, and add its result to the restore's checkpoint."""
 
 import math
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import dropwhile
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
-from swarmdrill._internal.base.messages import Message, join_messages, message, summarize_error
-from swarmdrill._internal.judge.control_model import Control
+from swarmdrill._internal.base.messages import join_messages, message, summarize_error
+from swarmdrill._internal.judge.control_model import ChangeKind, Control, PartId
 from swarmdrill._internal.judge.data import list_restored_parts
-from swarmdrill._internal.judge.later_changes import explain_doubt, list_excesses
+from swarmdrill._internal.judge.later_changes import list_excesses
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.restored_part import RestoredPart
 from swarmdrill._internal.pipeline.context import Deployment
+from swarmdrill._internal.pipeline.control.changes import Changes, ControlRun, list_later_files, list_later_rows
 from swarmdrill._internal.pipeline.control.experiment import Experiment
 from swarmdrill._internal.pipeline.control.lab_copy import LAB_ERRORS
 from swarmdrill._internal.pipeline.data.restore_record import RestoreRecord
@@ -22,6 +25,8 @@ from swarmdrill._internal.pipeline.data.tracker import DataTracker
 
 # A task that outlasted the restore may have acted on a timer, which began before it.
 _LONGEST_TIMER_SECONDS = 120
+# A job that runs by the clock needs whole minutes to run as often as after the restore, and then time to finish.
+_MINUTE, _JOB_SECONDS = 60, 10
 
 
 class NoValidControl(LabBroken):
@@ -31,7 +36,9 @@ class NoValidControl(LabBroken):
 @dataclass(frozen=True)
 class ControlRequest:
     tracker: DataTracker
-    seconds: float  # for which the users of the changed data ran after the restore
+    checkpoint: Checkpoint
+    changes: Mapping[PartId, Changes]  # since the handover
+    seconds: float  # the longest time that the control gets to make them too
     jobs: frozenset[str]  # those that ran in the deployment, and again in the restore
 
     @classmethod
@@ -49,51 +56,76 @@ class ControlRequest:
         seconds = max(_running_seconds(record, users), min(max(ages, default=0), _LONGEST_TIMER_SECONDS))
         started = frozenset[str]().union(*(each.started_services for each in record.periods))
         jobs = started & {name for name, each in (baseline.seen.services or {}).items() if each.completed}
-        return cls(tracker.fork(), math.ceil(seconds), jobs)
+        changes = {
+            each.id: _list_changes(each, tracker) for each in list_restored_parts(baseline, now) if each.unexplained
+        }
+        minutes = max(math.ceil(seconds / _MINUTE), 1)
+        return cls(tracker.fork(), checkpoint, changes, minutes * _MINUTE + _JOB_SECONDS, jobs)
 
-    def run(self, deployment: Deployment, swarm: Checkpoint, *, is_last: bool = False) -> Control:
-        """Run the control on the swarm that `swarm` describes, unless an earlier one explains all its changes.
+    def run(
+        self, deployment: Deployment, swarm: Checkpoint, *, is_last: bool = False, puts_back: bool = True
+    ) -> Control:
+        """Run the control on the swarm that `swarm` describes, unless an earlier one explains all the changes.
 
         Raises LabBroken if the swarm does not return to that state, which is not needed if this `is_last` in the drill.
         """
         copy = self.tracker.lab_copy
-        earlier = copy.control if copy else Control()
         # Only a new control can show a loss, because more rows may have expired since.
-        has_excess = any(map(list_excesses, _list_listed_parts(with_control(swarm, earlier))))
-        if earlier.parts and earlier.seconds >= self.seconds and not has_excess:
-            return earlier
+        if copy and copy.control and not self._list_pending(copy.control):
+            return copy.control.compare_with(self.changes)
         with (
             trace.phase("control: run the stack on the lab's own copy of the data"),
             trace.hiding_command_output(),
             trace.polling(),
         ):
-            experiment = None
+            experiment = run = None
             try:
                 experiment = Experiment(deployment, self.tracker, swarm, self.jobs)
-                control = experiment.run(self.seconds)
+                if puts_back:
+                    experiment.save_restored_data()
+                run = self._observe(experiment)
+                control = run.compare_with(self.changes)
             except LAB_ERRORS as error:
                 control = Control(problem=summarize_error(error))
-            if experiment:
+            if experiment and puts_back:
                 _undo(deployment, experiment, is_last=is_last)
         if copy and not self.jobs:
-            copy.control = control
+            copy.control = run
         return control
+
+    def _observe(self, experiment: Experiment) -> ControlRun:
+        run = ControlRun()
+        experiment.start()
+        run.seconds = experiment.watch(self.seconds, run.add, partial(self._list_pending, run))
+        # An application may update its rows as it rebuilds a cache that the drill does not expect back.
+        if experiment.excluded_copies and self._list_pending(run, "updated"):
+            with suppress(*LAB_ERRORS), trace.phase("repeat the control without the excluded data"):
+                experiment.start(left_empty=experiment.excluded_copies)
+                experiment.watch(self.seconds, run.add_updates, partial(self._list_pending, run, "updated"))
+        return run
+
+    def _list_pending(self, run: ControlRun, kind: ChangeKind | None = None) -> set[PartId]:
+        """Return the parts with changes that the control has not made, and may yet make."""
+        return {
+            part.id
+            for part in _list_listed_parts(with_control(self.checkpoint, run.compare_with(self.changes)))
+            for each in list_excesses(part)
+            if part.is_back and kind in (None, each.change.kind)
+            if part.in_control and each.change.area not in part.in_control.lost_areas
+        }
+
+
+def _list_changes(part: RestoredPart, tracker: DataTracker) -> Changes:
+    if part.contents:
+        return list_later_rows(part.contents)
+    paths = tracker.differing_paths.get(((part.stores[0], part.original_machine), part.machine), {})
+    return list_later_files({group: each for group, each in paths.items() if group in part.files})
 
 
 def _list_listed_parts(checkpoint: Checkpoint) -> list[RestoredPart]:
     listed = {each.name for each in checkpoint.baseline.data.stores if each.is_listed}
     parts = list_restored_parts(checkpoint.baseline, checkpoint.observation)
     return [each for each in parts if each.is_listed or listed.intersection(each.stores)]
-
-
-def list_doubts(checkpoint: Checkpoint) -> Iterator[Message]:
-    """Describe the data that a control left not proven, for a restore that has no coverage table."""
-    data = checkpoint.observation.data
-    if data and data.control and data.control.was_tried:
-        parts = list_restored_parts(checkpoint.baseline, checkpoint.observation)
-        for part in _list_listed_parts(checkpoint):
-            if part.is_back and (why := explain_doubt(part, parts)):
-                yield message("{name} is not proven after a restore: {why}", name=part.name, why=why)
 
 
 def _undo(deployment: Deployment, experiment: Experiment, *, is_last: bool) -> None:
@@ -121,24 +153,24 @@ def with_control(checkpoint: Checkpoint, control: Control) -> Checkpoint:
 
 
 def judge_by_control(
-    deployment: Deployment, request: ControlRequest, index: int = -1, *, is_last: bool = False
+    deployment: Deployment, request: ControlRequest, index: int = -1, *, is_last: bool = False, puts_back: bool = True
 ) -> Sequence[Reason]:
     """Add a control to a checkpoint of the journal, and return its failures. Raises NoValidControl or LabBroken."""
     context, checkpoints = deployment.context, deployment.context.journal.checkpoints
-    control = request.run(deployment, checkpoints[-1], is_last=is_last)
+    control = request.run(deployment, checkpoints[-1], is_last=is_last, puts_back=puts_back)
     checkpoints[index] = checkpoint = with_control(checkpoints[index], control)
     if checkpoint is checkpoints[-1]:
         names = context.request.private_names
         names += [each for each in context.data_tracker.name_differences(checkpoint) if each not in names]
     if control.parts:
         note = message(
-            "Data changed after the restore, so the lab ran a control: the stack on its own copy, "
-            "for {seconds:.0f} s. It compares how many rows and files changed, not which.",
+            "Data changed after the restore, so the lab ran a control: the stack on its own copy, for {seconds:.0f} s.",
             seconds=control.seconds,
         )
         context.step_runner.remarks.insert(0, note)
         volatile = [str(each) for each in checkpoint.baseline.data.stores if each.is_listed and each.is_anonymous]
-        if volatile := volatile + [each.name for each in control.parts if each.lost_areas]:
+        volatile += [each.name for each in control.parts if each.lost_areas]
+        if volatile and puts_back:
             context.step_runner.add_remark(
                 message("The control replaced the tasks, so the lab may no longer have {names:,}", names=volatile)
             )

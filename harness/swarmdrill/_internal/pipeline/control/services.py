@@ -64,6 +64,7 @@ class ControlServices:
         for name in self.running:
             self._update(name, _without_tasks(self._specs[name]))
         names = {*self.running, *self._created_jobs}
+        self._created_jobs = []
 
         def poll() -> Answer[None]:
             left = set[str]()

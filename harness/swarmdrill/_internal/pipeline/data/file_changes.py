@@ -68,11 +68,12 @@ class _FileHistory:
         versions = [*filter(None, self.versions)]
         if len(versions) < len(self.versions):
             return []
-        return [
-            each is not None
-            and not damage_kind(classify_existing_file(each, versions, self.previous_backup, None, math.inf))
-            for each in self.readings
-        ]
+        right = {
+            each
+            for each in {*self.readings}
+            if each and not damage_kind(classify_existing_file(each, versions, self.previous_backup, None, math.inf))
+        }
+        return [each in right for each in self.readings]
 
     def list_writes(self) -> Iterator[tuple[_Write, int | None]]:
         """Yield its deletions and changes with their interval, which is None for the backup."""
@@ -93,7 +94,7 @@ def _read_histories(reference: ReferenceManifests, manifests: Sequence[Path]) ->
     backups = [reference.before_last_backup, *reference.later_scans]
     for previous, *entries in join_by_file([reference.before_previous_backup, *backups, *manifests]):
         history = _FileHistory(previous, entries[: len(backups)], entries[len(backups) :])
-        if history.entry.kind != "marker" and not history.entry.role:
+        if (entry := history.entry).kind != "marker" and not entry.role:
             yield history
 
 
@@ -114,7 +115,9 @@ def find_changes(reference: ReferenceManifests, manifests: Sequence[Path], timel
         right_at = [index for index, is_right in enumerate(are_right) if is_right]
         matching[file.sort].update(right_at)
         if right_at and not are_right[-1] and file.is_log_that_grew(since=right_at[-1]):
-            changes[file.entry.key] = FileChange("application", is_usual=True)
+            changes[file.entry.key] = FileChange(
+                "application", is_usual=True, directory=directory_digest(file.entry.path)
+            )
         elif are_right and not are_right[-1]:
             wrong[(file.sort, file.readings[-1] is None), right_at[-1] + 1 if right_at else None].append(file.entry)
     indexes = range(len(manifests))

@@ -8,9 +8,9 @@ changed between two scans of the intact volume. A family is a set of rotated fil
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
-from heapq import merge
-from itertools import groupby
+from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
@@ -21,6 +21,8 @@ from swarmdrill._internal.pipeline.data.store_use import StoreUse
 
 # A file has shrunk only if it lost more than this. PID and status files vary by less.
 _SHRINK_TOLERANCE_BYTES = 4096
+# Many files fall into few groups, which are slow to create.
+_create_group, _regroup = lru_cache(FileGroup), lru_cache(replace)
 
 
 class Entry(NamedTuple):
@@ -184,7 +186,7 @@ def group_files(
             group = classify_existing_file(current, versions, previous_backup, after_damage, tasks_created_at)
         else:
             group = FileGroup(backed_up.kind, "absent")
-        group = replace(
+        group = _regroup(
             group, moment=change.moment, is_usual=change.is_usual, recreated=change.recreated, users=change.users
         )
         if change.directory:
@@ -196,7 +198,7 @@ def group_files(
             was_spared = after_damage is not None and after_damage.checksum == backed_up.checksum
             # An empty file, or one that the restarted application wrote, says nothing about the backup's age.
             is_restored = backed_up.size > 0 and not was_spared and not group.rewritten
-            group = replace(group, newest=is_new and is_restored)
+            group = _regroup(group, newest=is_new and is_restored)
         if not current and backed_up.kind == "file" and backed_up.family:
             absent_by_family[backed_up.family, group].append(backed_up)
         else:
@@ -230,7 +232,7 @@ def classify_existing_file(
     is_rewritten = current.modified_at >= tasks_created_at and not is_still_damaged
     has_new_content = content not in ("same", "earlier", "absent")  # the content is in neither backup
     has_known_access = any(current.access == each.access for each in versions)
-    return FileGroup(
+    return _create_group(
         backed_up.kind,
         content,
         busy=is_busy(versions),
@@ -268,17 +270,18 @@ def _classify_content(versions: Sequence[Entry], previous_backup: Entry | None, 
 
 def join_by_file(manifests: Sequence[Path | None]) -> Iterator[list[Entry | None]]:
     """Yield, for each file name, its entry in each manifest (a column); None where the manifest lacks it."""
+    with ExitStack() as stack:
+        files = [stack.enter_context(path.open(encoding="ascii")) if path else iter(()) for path in manifests]
+        lines = [next(each, "") for each in files]
+        while first := min(filter(None, lines), default=""):
+            prefix = first[: first.index(" ") + 1]
+            entries = {line: _parse_entry(line) for line in {*lines} if line.startswith(prefix)}
+            yield [*map(entries.get, lines)]
+            lines = [next(file, "") if line in entries else line for file, line in zip(files, lines, strict=True)]
 
-    def entries(column: int, path: Path) -> Iterator[tuple[Entry, int]]:
-        with path.open(encoding="ascii") as lines:
-            for line in lines:
-                fields, _, quoted_path = line.rstrip("\n").partition("\t")
-                key, kind, access, checksum, size, modified, created, *rest = fields.split()
-                family, role, *_ = *rest, "", ""
-                times = float(modified), float(created)
-                yield Entry(key, kind, access, checksum, int(size), *times, family, role, quoted_path), column
 
-    merged = merge(*(entries(column, path) for column, path in enumerate(manifests) if path))
-    for _, group in groupby(merged, key=lambda entry_and_column: entry_and_column[0].key):
-        row = {column: entry for entry, column in group}
-        yield [row.get(column) for column in range(len(manifests))]
+def _parse_entry(line: str) -> Entry:
+    fields, _, quoted_path = line.rstrip("\n").partition("\t")
+    key, kind, access, checksum, size, modified, created, *rest = fields.split()
+    family, role, *_ = *rest, "", ""
+    return Entry(key, kind, access, checksum, int(size), float(modified), float(created), family, role, quoted_path)

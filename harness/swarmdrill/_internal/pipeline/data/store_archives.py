@@ -7,18 +7,20 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from importlib.resources import files
+from pathlib import Path
 from uuid import uuid4
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.judge.control_model import Control
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.pipeline.control.changes import ControlRun
 from swarmdrill._internal.pipeline.data.containers import RunningContainer
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.locations import holder_of
+from swarmdrill._internal.pipeline.data.long_work import COPIED, reporting_progress
 from swarmdrill._internal.pipeline.data.nodes import READ_SECONDS, run_volume_files_script
 
 Copy = tuple[Store, str]  # a store at one location
@@ -29,6 +31,7 @@ _SAVE = (
     'elif [ -f "$store" ]; then cat "$store"; fi'
 )
 _LOAD = f'if [ -d "$store" ]; then {_TAR} --extract; elif [ -f "$store" ]; then cat > "$store"; fi'
+_REPLACE = 'cd "$store" && rm -f "$file" && cat > "$file" && chmod 644 "$file" && chown --reference=. "$file"'
 _WRITER_UNIT = "swarmdrill-write-"
 
 
@@ -40,7 +43,12 @@ class StoreArchives:
         self._directory.mkdir(mode=0o700, parents=True)
         weakref.finalize(self, shutil.rmtree, self._directory, ignore_errors=True)
         self.paths = {each: self._directory / uuid4().hex for each in copies}
+        self._replacements: dict[Copy, dict[str, Path]] = {each: {} for each in copies}
         self._require_local(cluster, copies, wipe=False)
+
+    def replace_file(self, copy: Copy, path: str, content: Path) -> None:
+        """Take over the file `content`, which `load` then puts at a relative `path` of the copy."""
+        self._replacements[copy][path] = Path(shutil.move(content, self._directory))
 
     @property
     def size(self) -> int:
@@ -48,17 +56,23 @@ class StoreArchives:
 
     def save(self, cluster: Cluster) -> None:
         for (store, location), archive in self.paths.items():
-            with _naming_errors(store):
+            with _copying(store):
                 command = f"store={shlex.quote(store.path)}; {_SAVE}"
                 holder_of(cluster, location).shell.stream(command, stdout=archive, timeout=READ_SECONDS)
 
-    def load(self, cluster: Cluster, sources: Mapping[Copy, Copy]) -> None:
+    def load(self, cluster: Cluster, sources: Mapping[Copy, Copy], left_empty: Collection[Copy] = ()) -> None:
         """Replace the files of each copy with those that were saved from its source."""
         self._require_local(cluster, sources, wipe=True)  # all at first, because one store can lie in another
         for (store, location), source in sources.items():
-            with _naming_errors(store):
-                command = f"store={shlex.quote(store.path)}; {_LOAD}"
-                holder_of(cluster, location).shell.stream(command, stdin=self.paths[source], timeout=READ_SECONDS)
+            if (store, location) in left_empty:
+                continue
+            shell, prefix = holder_of(cluster, location).shell, f"store={shlex.quote(store.path)}"
+            with _copying(store):
+                shell.stream(f"{prefix}; {_LOAD}", stdin=self.paths[source], timeout=READ_SECONDS)
+                for path, content in self._replacements[source].items():
+                    shell.stream(
+                        f"{prefix} file=./{shlex.quote(path)}; {_REPLACE}", stdin=content, timeout=READ_SECONDS
+                    )
 
     def _require_local(self, cluster: Cluster, copies: Collection[Copy], *, wipe: bool) -> None:
         for location in sorted({location for _, location in copies}):
@@ -72,9 +86,10 @@ class StoreArchives:
 
 
 @contextmanager
-def _naming_errors(store: Store) -> Iterator[None]:
+def _copying(store: Store) -> Iterator[None]:
     try:
-        yield
+        with reporting_progress(COPIED, message("{text}", text=str(store))):
+            yield
     except LabBroken as error:
         raise LabBroken(message("the files of {name} could not be copied", name=str(store))) from error
 
@@ -105,4 +120,4 @@ class LabCopy:
     specs: Mapping[str, Document] = field(default_factory=dict, repr=False)  # of the services, by name
     configs: Mapping[str, str] = field(default_factory=dict, repr=False)  # their contents, by name
     servers: Mapping[str, Snapshot] = field(default_factory=dict)  # what each database server held just afterwards
-    control: Control = field(default_factory=Control)  # the latest, which serves other restores of that backup too
+    control: ControlRun | None = None  # the latest, which serves other restores of that backup too

@@ -54,6 +54,7 @@ from swarmdrill._internal.pipeline.data.handover.watch import RestoreWatch
 from swarmdrill._internal.pipeline.data.inventory import require_listed_stores, take_inventory
 from swarmdrill._internal.pipeline.data.layouts import find_layout
 from swarmdrill._internal.pipeline.data.locations import to_node_path
+from swarmdrill._internal.pipeline.data.long_work import READ, reporting_progress
 from swarmdrill._internal.pipeline.data.manifests import (
     ReferenceManifests,
     StoreChecksums,
@@ -110,7 +111,7 @@ class DataTracker:
         self._backup_scanned_at = 0.0
         self._owners_at_backup: Mapping[_Place, frozenset[str]] = {}
         self._restored: RestoredData | None = None  # from `follow` until the next backup
-        self._differing_paths: dict[tuple[_Place, str], Mapping[FileGroup, list[str]]] = {}  # by original and machine
+        self.differing_paths: dict[tuple[_Place, str], Mapping[FileGroup, list[str]]] = {}  # by original and machine
 
     def seed(self, roles: MachineRoles, wait_until_stable: Callable[[], object] | None = None) -> None:
         """Run the `data.seed` steps to create the initial data. Raises UsageProblem.
@@ -181,7 +182,7 @@ class DataTracker:
         forked.baseline, forked._backup_scanned_at = source.baseline, source._backup_scanned_at
         forked.lab_copy = source.lab_copy
         forked._owners_at_backup = source._owners_at_backup
-        forked._restored, forked._differing_paths = None, {}
+        forked._restored, forked.differing_paths = None, {}
         forked._left_paths = {}
         forked.databases = source.databases.fork()
         forked._scanner = replace(self._scanner, manifest_directory=directory)
@@ -455,7 +456,7 @@ class DataTracker:
     def name_differences(self, checkpoint: Checkpoint) -> list[Message]:
         """Name the files and keys behind the findings of the last check. The result must stay out of reports."""
         return [
-            *name_differing_files(checkpoint, self._differing_paths),
+            *name_differing_files(checkpoint, self.differing_paths),
             *name_left_files(self._left_paths),
             *self.databases.name_differing_keys(checkpoint),
         ]
@@ -566,7 +567,7 @@ class DataTracker:
         for original in self.list_originals() if scan.manifest else ():
             store, node = original.copy.store, original.copy.machine
             if store == scan.copy.store:
-                self._differing_paths[(store, node), scan.copy.machine] = paths = original.compare(scan, record)
+                self.differing_paths[(store, node), scan.copy.machine] = paths = original.compare(scan, record)
                 files[node] = tuple(paths)
                 layouts[node] = find_layout(original.reference, scan)
         # Data is late if a container that uses it predates the restore, or started before the marker was restored.
@@ -623,5 +624,6 @@ class DataTracker:
 @contextmanager
 def _private_read_step() -> Iterator[None]:
     """Report the body as one step, and hide its commands' output, which may contain the user's data."""
-    with trace.step("read the data"), trace.hiding_command_output(), trace.polling():
+    progress = reporting_progress(READ, message("comparing files and rows"))
+    with trace.step("read the data"), trace.hiding_command_output(), trace.polling(), progress:
         yield

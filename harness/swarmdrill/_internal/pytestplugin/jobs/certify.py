@@ -113,7 +113,9 @@ def test_disaster(
         if attempts:
             outcome = attempts.run(drill_request)
         else:
-            outcome = run_drill(drill_request, disaster, cluster, cluster.client_machine)
+            settings = settings_of(pytestconfig)
+            discards_lab = settings.keep == "never" and not settings.pause and not settings.reuse
+            outcome = run_drill(drill_request, disaster, cluster, cluster.client_machine, discards_lab=discards_lab)
     except UsageProblem as problem:
         if isinstance(problem, StackRefused) and job:
             job.is_refused = True  # skips the remaining disasters

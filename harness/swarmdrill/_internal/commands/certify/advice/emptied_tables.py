@@ -97,8 +97,8 @@ def _had_arrived(change: RowChange) -> bool:
 def _is_emptied(table: TableDifference) -> bool:
     """Return whether it has none of its rows, apart from those that were written again after a deletion."""
     changes = [each for each in _list_changes(table) if each.fault in ("missing", "changed", "outdated")]
-    if not table.missing:  # other values under all the same keys can also be a wrong character set
-        return bool(changes) and sum(each.count for each in changes if _had_arrived(each)) == table.expected
+    if not table.missing or len(table.columns) == 1:  # the rows are there, and `ignore` would hide their loss too
+        return False
     may_be_refilled = any(each.moment != "restore" or each.had_arrived for each in changes)
     is_nearly_gone = sum(each.count for each in changes) >= _SHARE_GONE_FROM_REFILLED_TABLE * table.expected
     return table.missing == table.expected or (may_be_refilled and is_nearly_gone)

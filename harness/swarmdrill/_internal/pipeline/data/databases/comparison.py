@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
-from swarmdrill._internal.judge.database_model import Contents, RowFault, TableDifference
+from swarmdrill._internal.judge.database_model import Contents, TableDifference
 from swarmdrill._internal.judge.restored_part import FEW
 from swarmdrill._internal.pipeline.data.databases.leftovers import DisasterReadings
 from swarmdrill._internal.pipeline.data.databases.object_comparison import compare_objects, has_lower_schema_version
@@ -45,7 +45,7 @@ def compare_contents(history: History, current: Snapshot, *, since_previous_back
     baseline = counter.window[0]
     contents = compare_objects(counter.window, counter.older, current)
     tables = {name for each in (*counter.window, current) for name in each.tables}
-    unread = {name for name in tables if any(_was_skipped(name, each) for each in (*counter.window, current))}
+    unread = {name for name in tables if any(each.has_skipped(name) for each in (*counter.window, current))}
     gone = (tables - unread) & {*contents.missing, *contents.returned, *current.reading.corrupt}
     counts = {name: _require_lasting_keys(counter.count(name)) for name in sorted(tables - unread - gone)}
     matching = [sum(each.matching[index] for each in counts.values()) for index in range(len(readings))]
@@ -68,7 +68,7 @@ def compare_contents(history: History, current: Snapshot, *, since_previous_back
         objects=objects,
         rows=sum(each.compared for each in counts.values()),
         rows_of_lost_tables=sum(map(baseline.count, gone)),
-        expired_rows=sum(each.expired for each in counts.values()),
+        expired_rows=sum(len(each.expired_keys) for each in counts.values()),
         uncompared_rows=sum(each.changing for each in counts.values()) + sum(map(baseline.count, unread)),
         seeded_rows=sum(each.seeded for each in counts.values()),
         seeded_rows_left=sum(each.seeded_left for each in counts.values()),
@@ -93,26 +93,20 @@ def _set_dropped_indexes_apart(contents: Contents, handed_over: Snapshot) -> Con
     )
 
 
-def _was_skipped(table: str, snapshot: Snapshot) -> bool:
-    reading = snapshot.reading
-    read_no_database = not reading.tables and any(each.startswith("database ") for each in reading.skipped)
-    return read_no_database or reading.could_not_read(table)
-
-
 def _require_lasting_keys(counts: RowCounts) -> RowCounts:
     """Count a row that changed during the backup as missing if it is not back with any value.
 
     The application may have deleted and inserted it again, but not more often than it was seen to delete.
     """
-    deletes, absent = counts.writes["deletes", None], Counter[tuple[RowFault, int | None]]()
-    if counts.changing_absent > deletes:
-        absent["missing", None] = counts.changing_absent
-    if counts.changing_deleted.total() > deletes + FEW:  # a few, such as locks, come and go
-        absent.update({("missing", interval): number for interval, number in counts.changing_deleted.items()})
-    total = absent.total()
-    return replace(
-        counts, compared=counts.compared + total, changing=counts.changing - total, faults=counts.faults + absent
-    )
+    deletes = counts.writes["deletes", None]
+    deleted_later = sum(len(keys) for interval, keys in counts.vanished_keys.items() if interval is not None)
+    for interval, keys in counts.vanished_keys.items():
+        # A few, such as locks, come and go.
+        if len(keys) > deletes if interval is None else deleted_later > deletes + FEW:
+            counts.wrong_keys["missing", interval].extend(keys)
+            counts.compared += len(keys)
+            counts.changing -= len(keys)
+    return counts
 
 
 def _describe(table: TableHistory, matching_overall: Sequence[int]) -> TableDifference:
@@ -129,6 +123,7 @@ def _describe(table: TableHistory, matching_overall: Sequence[int]) -> TableDiff
         returned=totals["returned"],
         duplicated=totals["duplicated"],
         changes=changes,
+        later_keys=table.list_later_keys(),
         was_drained=bool(totals["missing"]) and table.was_drained(totals["missing"]),
     )
     readings = telling_readings(difference, table.snapshots.readings)

@@ -1,7 +1,8 @@
 """Group a table's wrong rows by the moment at which they arose, each beside the application's measured writes."""
 
+from array import array
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill._internal.judge.database_model import EXTRA_ROWS, Activity, RowChange, RowFault
@@ -54,8 +55,6 @@ class TableHistory:
             change = RowChange(fault, count, moment, had_arrived=had_arrived)
             if moment == "application":
                 change = replace(change, usual=self._usual(fault, indexes))
-                if fault == "missing" and count <= FEW and self._hides_updates():
-                    change = replace(change, fault="changed")
             elif moment == "before-handover":
                 usual = self._own_writes(fault, indexes, self.timeline.following(indexes))
                 users = tuple(sorted(self.timeline.users_in(indexes)))
@@ -79,13 +78,20 @@ class TableHistory:
     def _usual(self, fault: RowFault, indexes: Collection[int]) -> int:
         seconds = sum(second.taken_at - first.taken_at for first, second in self.snapshots.undisturbed)
         measured = min(self.counts.writes[kind, None] for kind in _WRITES_BY_FAULT[fault])
-        return self.timeline.usual_count_in(indexes, measured, seconds)
-
-    def _hides_updates(self) -> bool:
-        """Return whether it has no key, so that an update looks like a deletion, and has kept its number of rows."""
+        usual = self.timeline.usual_count_in(indexes, measured, seconds)
         handed_over, current = self.snapshots.readings[self.timeline.handover], self.snapshots.readings[-1]
-        has_no_key = all(key == value for key, value, _ in next(handed_over.read_rows(self.name), ()))
-        return has_no_key and current.count(self.name) == handed_over.count(self.name)
+        # In a table without a key, an update looks like a deletion.
+        if fault == "missing" and current.count(self.name) == handed_over.count(self.name):
+            has_key = any(key != value for key, value, _ in next(handed_over.read_rows(self.name), ()))
+            return usual if has_key else max(usual, FEW)
+        return usual
+
+    def list_later_keys(self) -> Mapping[RowFault, Sequence[int]]:
+        later: dict[RowFault, array[int]] = {}
+        for (fault, interval), keys in self.counts.wrong_keys.items():
+            if interval in self.timeline.indexes_of("application"):
+                later.setdefault(fault, array("Q")).extend(keys)
+        return later
 
     def was_drained(self, missing: int) -> bool:
         """Return whether there is evidence that this many rows were deleted from a table that stayed in place."""

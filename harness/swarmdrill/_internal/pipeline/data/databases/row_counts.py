@@ -5,11 +5,12 @@ with any of their values.
 """
 
 import operator
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from array import array
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, MutableSequence, Sequence
 from dataclasses import dataclass, field
 from functools import reduce
-from itertools import pairwise
+from itertools import filterfalse, pairwise
 
 from swarmdrill._internal.judge.database_model import EXTRA_ROWS, Activity, RowFault
 from swarmdrill._internal.pipeline.data.databases.snapshots import Row, Snapshot, split_by_key
@@ -19,26 +20,34 @@ _Rows = Counter[tuple[int, int]]  # by the hashes of key and value; a table with
 _Part = Mapping[Snapshot, Sequence[Row]]
 
 
+def _no_keys() -> MutableSequence[int]:
+    return array("Q")
+
+
 @dataclass
 class RowCounts:
-    """Each row from before the backup is `compared`, `expired` or `changing`."""
+    """Each row from before the backup is `compared`, expired or `changing`."""
 
     compared: int = 0
-    expired: int = 0
+    expired_keys: MutableSequence[int] = field(default_factory=_no_keys)
     changing: int = 0
-    changing_absent: int = 0  # of those, the ones that existed throughout the backup, and at no reading since
-    changing_deleted: Counter[int] = field(
-        default_factory=Counter
-    )  # and those that came back and vanished, by interval
+    # Of those, the ones that existed throughout the backup and are gone, by interval; None if they never came back.
+    vanished_keys: dict[int | None, MutableSequence[int]] = field(default_factory=lambda: defaultdict(_no_keys))
     seeded: int = 0  # the compared rows that a new deployment lacks
     seeded_back: int = 0  # of those, the ones that some reading had
     seeded_left: int = 0  # and the ones that the last reading has
     newest: int = 0  # the rows that came back, and that the previous backup lacks
     matching: Counter[int] = field(default_factory=Counter)  # by reading
     # By the interval after the last reading at which the row was right; None if there is no such reading.
-    faults: Counter[tuple[RowFault, int | None]] = field(default_factory=Counter)
+    wrong_keys: dict[tuple[RowFault, int | None], MutableSequence[int]] = field(
+        default_factory=lambda: defaultdict(_no_keys)
+    )
     # By interval; None for the backups.
     writes: Counter[tuple[Activity, int | None]] = field(default_factory=Counter)
+
+    @property
+    def faults(self) -> Counter[tuple[RowFault, int | None]]:
+        return Counter({fault: len(keys) for fault, keys in self.wrong_keys.items() if keys})
 
 
 @dataclass(frozen=True)
@@ -60,9 +69,38 @@ class RowCounter:
             return self._count_intact(table, digest)  # the usual case needs no rows
         counts = RowCounts()
         for part in split_by_key([*self.older, *self.window, *self.readings], table):
-            self._add_rows(part, counts)
-            self._add_writes(part, counts)
+            rest = self._add_untouched_rows(part, counts)
+            self._add_rows(rest, counts)
+            self._add_writes(rest, counts)
         return counts
+
+    def _add_untouched_rows(self, part: _Part, counts: RowCounts) -> _Part:
+        """Count the rows that are alike wherever most of the table is, and return the others. This only saves time."""
+        required = {*self.window, self.readings[-1]}
+        filled = required | {each for each, rows in part.items() if len(rows) > len(part[self.window[0]]) / 2}
+        versions = {id(part[each]): part[each] for each in filled}  # equal snapshots share one list
+        if any(len(set(map(operator.itemgetter(0), rows))) < len(rows) for rows in versions.values()):
+            return part
+        elsewhere = {key for each in part.keys() - filled for key, _, _ in part[each]}
+        first, *others = versions.values()
+        untouched = {row for row in first if not row[2] and row[0] not in elsewhere}.intersection(*others)
+        number = len(untouched)
+        seeded = number if self.initial and self.initial not in filled else 0
+        counts.compared += number
+        counts.seeded += seeded
+        counts.seeded_back += seeded
+        counts.seeded_left += seeded
+        counts.newest += number if self.previous and filled.isdisjoint(self.older) else 0
+        counts.matching.update({index: number for index, each in enumerate(self.readings) if each in filled})
+        for interval, (before, after) in self._periods:
+            if (before in filled) != (after in filled):
+                counts.writes["inserts" if after in filled else "deletes", interval] += number
+        rest = {version: [*filterfalse(untouched.__contains__, rows)] for version, rows in versions.items()}
+        return {each: rest.get(id(rows), rows) for each, rows in part.items()}
+
+    @property
+    def _periods(self) -> list[tuple[int | None, tuple[Snapshot, Snapshot]]]:
+        return [*((None, each) for each in self.undisturbed), *enumerate(pairwise(self.readings), start=1)]
 
     def _count_intact(self, table: str, digest: str) -> RowCounts:
         rows = self.window[0].count(table)
@@ -85,15 +123,15 @@ class RowCounter:
         expired = Counter({row: number for row, number in (steady - readings[-1]).items() if row[0] in expired_keys})
         expected, changing = steady - expired, in_window[0] - steady
         counts.compared += expected.total()
-        counts.expired += expired.total()
+        counts.expired_keys.extend(key for key, _ in expired.elements())
         counts.changing += changing.total()
         lasting_keys = _keys(changing).intersection(*map(_keys, in_window)) - _keys(steady) - expired_keys
-        counts.changing_absent += len(lasting_keys.difference(*map(_keys, readings)))
         vanished = lasting_keys - _keys(readings[-1]) if lasting_keys else set()
         for index in reversed(range(len(readings))) if vanished else ():
             last_seen = vanished & _keys(readings[index])
-            counts.changing_deleted += Counter({index + 1: len(last_seen)})
+            counts.vanished_keys[index + 1].extend(last_seen)
             vanished -= last_seen
+        counts.vanished_keys[None].extend(vanished)
         counts.matching.update({index: (expected & each).total() for index, each in enumerate(readings)})
         old = {row for each in self.older for row in rows[each]}
         back = expected.keys() & set().union(*readings)
@@ -109,12 +147,10 @@ class RowCounter:
                 each[row] <= ever[row] if fault in EXTRA_ROWS else each[row] >= expected[row] for each in readings
             ]
             interval = max((index + 1 for index, is_right in enumerate(are_right) if is_right), default=None)
-            counts.faults[fault, interval] += number
+            counts.wrong_keys[fault, interval].extend([row[0]] * number)
 
     def _add_writes(self, part: _Part, counts: RowCounts) -> None:
-        periods: list[tuple[int | None, tuple[Snapshot, Snapshot]]] = [(None, each) for each in self.undisturbed]
-        periods += enumerate(pairwise(self.readings), start=1)
-        for interval, (first, second) in periods:
+        for interval, (first, second) in self._periods:
             before, after = ({key: value for key, value, _ in part[each]} for each in (first, second))
             growth = len(part[second]) - len(part[first])
             counts.writes["inserts", interval] += max(len(after.keys() - before.keys()), growth)

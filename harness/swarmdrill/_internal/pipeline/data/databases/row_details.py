@@ -16,8 +16,8 @@ _LIFETIME_TOLERANCE_SECONDS = 60
 
 
 def telling_readings(table: TableDifference, readings: Sequence[Snapshot]) -> Sequence[Snapshot]:
-    """Return the readings at which a row must differ to be named. The application's later changes are no finding."""
-    return readings if changes_of(table, Fate.CHANGED_LATER) else readings[-1:]
+    """Return the readings at which a row must differ to be named. Later changes must not blur a finding."""
+    return readings if 0 < len(changes_of(table, Fate.CHANGED_LATER)) < len(table.changes) else readings[-1:]
 
 
 def find_changed_columns(window: Sequence[Snapshot], readings: Sequence[Snapshot], table: str) -> tuple[str, ...]:
@@ -48,7 +48,7 @@ def name_differing_keys(
     for table in contents.tables:
         if changes_of(table, Fate.LOST) or changes_of(table, Fate.UNPROVEN):
             counts = count_differing_keys(window, telling_readings(table, readings), table.name)
-        elif list_damage(contents) or all(each.is_usual for each in table.changes if each.fault == "missing"):
+        elif list_damage(contents) or not table.missing:
             continue
         else:  # a control may yet find them lost
             counts = count_differing_keys(window, readings[-1:], table.name)

@@ -36,6 +36,10 @@ class Snapshot:
         """Return the digest of a table's rows, which is empty if it has none or does not exist."""
         return self.tables[table].digest if self.count(table) else ""
 
+    def has_skipped(self, table: str) -> bool:
+        read_no_database = not self.tables and any(each.startswith("database ") for each in self.reading.skipped)
+        return read_no_database or self.reading.could_not_read(table)
+
     def has_same_contents(self, other: "Snapshot") -> bool:
         """Whether both have the same rows, writes and object names. Only the objects that the catalogs list count."""
         has_same_rows = all(self.digest(each) == other.digest(each) for each in {*self.tables, *other.tables})
@@ -56,16 +60,17 @@ def split_by_key(snapshots: Sequence[Snapshot], table: str) -> Iterator[dict[Sna
     if part_count <= 1:
         yield {each: next(each.read_rows(table), []) for each in snapshots}
         return
+    # Equal tables are read once. A digest leaves out the lifetimes of keys in memory.
+    versions = {each: id(each) if each.reading.in_memory else each.digest(table) for each in snapshots}
+    distinct = {version: each for each, version in versions.items() if each.count(table)}
     with TemporaryDirectory(dir=snapshots[0].rows_file.parent) as directory:
-        paths = {each: [Path(directory, f"{id(each)}-{part}") for part in range(part_count)] for each in snapshots}
-        for snapshot, part_files in paths.items():
+        paths = {version: [Path(directory, f"{version}-{part}") for part in range(part_count)] for version in distinct}
+        for version, snapshot in distinct.items():
             for batch in snapshot.read_rows(table):
-                _append_to_parts(batch, part_files)
+                _append_to_parts(batch, paths[version])
         for part in range(part_count):
-            yield {
-                each: list(ROW.iter_unpack(paths[each][part].read_bytes())) if each.count(table) else []
-                for each in paths
-            }
+            rows = {version: list(ROW.iter_unpack(files[part].read_bytes())) for version, files in paths.items()}
+            yield {each: rows.get(version, []) for each, version in versions.items()}
 
 
 def _append_to_parts(rows: Sequence[Row], part_files: Sequence[Path]) -> None:

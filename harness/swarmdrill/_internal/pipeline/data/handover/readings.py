@@ -9,12 +9,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.data.containers import RunningContainer
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
 from swarmdrill._internal.pipeline.data.locations import holder_of, list_holders, location_of
+from swarmdrill._internal.pipeline.data.long_work import READ, reporting_progress
 from swarmdrill._internal.pipeline.data.manifests import share_of_database_written
 from swarmdrill._internal.pipeline.data.nodes import Scanner
 from swarmdrill._internal.pipeline.data.restore_record import Place
@@ -42,7 +44,8 @@ class DataReader:
                 for store, manifest in self.scanner.list_named_stores(machine).items():
                     manifests[store, location_of(machine)] = manifest
 
-        self.cluster.on_each(read, list_holders(self.cluster, self.scanner.stores))
+        with reporting_progress(READ, message("listing the files")):
+            self.cluster.on_each(read, list_holders(self.cluster, self.scanner.stores))
         return manifests
 
     def read_databases(self, tasks: Sequence[RunningContainer], done: Collection[Place]) -> dict[Place, Snapshot]:
@@ -53,7 +56,7 @@ class DataReader:
             machine = task.machine if task else self.new_names.get(database.machine, database.machine)
             if all(each.name != machine for each in self.cluster.machines):
                 continue
-            with suppress(LabBroken):
+            with suppress(LabBroken), reporting_progress(READ, message("{text}", text=database.found.name)):
                 reader = holder_of(self.cluster, database.location(machine) if database.node_path else machine)
                 if snapshot := database.read_during_restore(reader, task):
                     snapshots[database.found.key, database.location(machine)] = snapshot

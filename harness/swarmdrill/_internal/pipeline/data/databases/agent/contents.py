@@ -174,6 +174,10 @@ class Collector:
             raise
         return Table(name, (self._records.tell() - start) // ROW.size, f"{total % 2**64:016x}")
 
+    def export(self, path: str, blocks: Iterable[bytes]) -> None:
+        self.reading.exported_bytes = sum(map(self._records.write, blocks))
+        self.reading.exported = path
+
     def add_corrupt(self, name: str) -> None:
         if name not in self.reading.corrupt:
             self.reading.corrupt.append(name)

@@ -77,6 +77,7 @@ class ReadRequest:
     integrity: bool = False  # run the engine's own check
     try_login: bool = False  # with the application's account
     try_write: bool = False  # likewise
+    export: bool = False  # in place of `contents`: print the file that a server which saves periodically would save now
 
 
 @dataclass
@@ -137,6 +138,8 @@ class Reading:
     replica: bool = False  # it is read-only by design
     transactions: bool = False  # the writer commits to both of its tables at once
     lag: float = 0.0  # the seconds by which its configured persistence may trail its writes
+    exported: str = ""  # the path of the file that `export` printed
+    exported_bytes: int = 0
     requested_saves: int = 0  # how often since its start a client has made it save all its data, if it has a `lag`
     in_memory: bool = False  # a crash can lose any of its data
     persistent: bool = True  # it is configured to keep its data through a restart

@@ -23,6 +23,7 @@ from .processes import Endpoint, Process
 from .protocol import DAMAGE_NAME, ROW, WRITER_NAME, WRITER_TABLES, Table
 from .redis_patterns import KeyPatterns
 from .redis_settings import find_settings
+from .redis_snapshot import DumpedKey, assemble
 from .server import Login, Server
 
 _VALUE = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[^,]+')
@@ -208,6 +209,8 @@ class Redis(Server[Client]):
             reading.lag = max(map(float, self._config("save").split()[::2]), default=0.0)
             reading.persistent = bool(reading.lag)
             reading.requested_saves = self._count_requested_saves()
+            if collector.request.export:
+                collector.export(str(paths[0]), assemble(self._dump_keys(), self._dump_functions()))
         if info.get("cluster_enabled") != "1":
             reading.writes = self._read_writes()
         if collector.request.integrity and self._config("rdbchecksum") == "no":
@@ -215,6 +218,23 @@ class Redis(Server[Client]):
             reading.skipped["checksum"] = "rdbchecksum is off, so the server does not check what it loads"
         if collector.request.contents:
             self._read_contents(collector)
+
+    def _dump_keys(self) -> Iterator[DumpedKey]:
+        for number in (int(each.removeprefix("db")) for each in self._info("keyspace")):
+            _run(self.admin, f"SELECT {number}")
+            for keys in self._scan():
+                replies = _run(self.admin, *(f"{command} {key}" for key in keys for command in ("DUMP", "PTTL")))
+                now = int(time.time() * 1000)
+                for key, (dump,), (lifetime,) in zip(keys, replies[::2], replies[1::2]):
+                    if dump.startswith('"') and lifetime != "-2":  # otherwise it has gone
+                        yield DumpedKey(
+                            number, _bytes(key), _bytes(dump), 0 if lifetime == "-1" else now + int(lifetime)
+                        )
+
+    def _dump_functions(self) -> bytes:
+        with suppress(Forbidden):  # they exist since version 7
+            return _bytes(_run(self.admin, "FUNCTION DUMP")[0][0])
+        return b""
 
     def _count_requested_saves(self) -> int:
         statistics = self._info("commandstats")
@@ -300,14 +320,17 @@ class Redis(Server[Client]):
             table.shares_counters = True
 
     def _keys(self, collector: Collector, table: str) -> Iterator[list[str]]:
+        for keys in self._scan():
+            yield [key for key in keys if not collector.leaves_out_key(table, _text(key))]
+
+    def _scan(self) -> Iterator[list[str]]:
         """Yield batches of keys. SCAN can repeat keys, so a temporary file remembers them."""
         with closing(sqlite3.connect("")) as seen:
             seen.execute("CREATE TABLE keys (key PRIMARY KEY) WITHOUT ROWID")
             cursor = "0"
             while cursor != '"0"':
                 cursor, *keys = _run(self.admin, f"SCAN {cursor} COUNT 200")[0]
-                keys = [key for key in keys if seen.execute("INSERT OR IGNORE INTO keys VALUES (?)", (key,)).rowcount]
-                yield [key for key in keys if not collector.leaves_out_key(table, _text(key))]
+                yield [key for key in keys if seen.execute("INSERT OR IGNORE INTO keys VALUES (?)", (key,)).rowcount]
 
     def _records(self, collector: Collector, keys: list[str], patterns: KeyPatterns) -> bytes:
         kinds = [_text(kind) for (kind,) in _run(self.admin, *(f"TYPE {key}" for key in keys))]
