@@ -24,6 +24,7 @@ from swarmdrill._internal.pipeline.data.databases.first_start import START_SECON
 from swarmdrill._internal.pipeline.data.databases.restart_losses import compare_across_restart
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
+from swarmdrill._internal.pipeline.data.long_work import READ, reporting_progress
 from swarmdrill._internal.pipeline.task_restarts import find_obstacle, restarting_tasks
 
 _USABLE_SECONDS = 30  # a replica set needs an election before it accepts writes
@@ -88,7 +89,8 @@ def _read(context: DrillContext, database: TrackedDatabase) -> Snapshot | None:
     new_names = {old: new for new, (old, _address) in context.roles.predecessors.items()}
     task = database.find_task(all_containers(context.cluster), new_names)
     parts = {"contents": True, "try_login": True, "try_write": database.may_write}
-    return database.read(context.cluster, task, **parts) if task else None
+    with reporting_progress(READ, message("{text}", text=database.found.name)):
+        return database.read(context.cluster, task, **parts) if task else None
 
 
 def _has_started_on_data(context: DrillContext, database: TrackedDatabase, now: Snapshot) -> bool:

@@ -3,6 +3,7 @@
 The application's usual writes are measured for each sort of file: those with one extension in one directory.
 """
 
+import filecmp
 import math
 import posixpath
 import re
@@ -166,6 +167,8 @@ def _find_recreated(
 
 def list_missed_files(reference: ReferenceManifests, manifests: Sequence[Path]) -> Iterator[float]:
     """Yield the creation time of each file that appeared during the backup, and that did not come back."""
+    if any(filecmp.cmp(reference.before_last_backup, each, shallow=False) for each in reference.later_scans):
+        return
     for each in _read_histories(reference, manifests):
         before, *after = each.versions
         if not before and after and all(after) and not any(each.readings) and each.entry.kind == "file":
