@@ -1,4 +1,4 @@
-"""Replaying drills on real databases gives the expected verdicts. `nightly.databases --fixtures` records them.
+"""Replaying drills on real databases gives the expected verdicts. `--save-recordings` records them.
 
 A case lists the ids of the findings that must be reported (`expect`), may be (`also`) and must not be (`absent`).
 It also has the drill's exit code (`status`), the volumes whose data the drill cannot prove to be restored (`unproven`),
