@@ -631,8 +631,12 @@ finish() {
         say "This run replaced no data."
     fi
     [[ ! $is_stopped ]] || say "$service is stopped. ${replicas_advice}To start it, run this on a manager:" "  $start_command"
-    exec >&- 2>&-
-    wait "$logger" || true
+    # Let tee print the last lines. After a failed load, standard input is still the dump's pipe, whose writer must end first.
+    exec <&- >&- 2>&-
+    for _ in {1..100}; do
+        kill -0 "$logger" || break
+        sleep 0.02
+    done
 }
 
 # Set `spec`, the commands that stop and start the service, and whether this script can stop it.
