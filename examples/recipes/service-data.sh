@@ -631,7 +631,7 @@ finish() {
         say "This run replaced no data."
     fi
     [[ ! $is_stopped ]] || say "$service is stopped. ${replicas_advice}To start it, run this on a manager:" "  $start_command"
-    # Let tee print the last lines. After a failed load, standard input is still the dump's pipe, whose writer must end first.
+    # Let tee print the last lines. The wait is short, because a process of a failed load may still hold its input open.
     exec <&- >&- 2>&-
     for _ in {1..100}; do
         kill -0 "$logger" || break
