@@ -13,6 +13,8 @@ from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, 
 from fakes.simulator.commands.traffic import FakeTraffic
 from fakes.simulator.files import ShellError
 from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.events import Waiting
+from swarmdrill._internal.base.trace import TRACE
 from swarmdrill._internal.judge.observation import STABLE_SECONDS
 from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline.data.databases import remote
@@ -327,17 +329,22 @@ def test_lag_does_not_excuse_a_database_that_has_only_new_rows(drill):
     assert drill.run() == [FAIL, "database-differs"]
 
 
-@pytest.mark.parametrize(
-    ("change", "result"),
-    [
-        (start_afresh, [FAIL, "database-differs"]),
-        (lambda content: content["tables"]["table orders"].clear(), [PASS]),
-    ],
-    ids=["nothing restored", "queue drained"],
-)
-def test_an_application_that_deletes_rows_does_not_excuse_a_total_loss(drill, change, result):
+def test_an_application_that_deletes_rows_does_not_excuse_a_total_loss(drill):
     drill.edit(AFTER_BACKUP, lambda content: content["tables"]["table orders"].pop())
-    drill.edit(AFTER_RESTORE, change)
+    drill.edit(AFTER_RESTORE, start_afresh)
+    assert drill.run() == [FAIL, "database-differs"]
+
+
+@pytest.mark.parametrize(("seconds", "result"), [(59, [PASS]), (120, [FAIL, "data-discarded"])])
+def test_control_gets_a_minute_to_drain_the_queue_too(drill, request, seconds, result):
+    def drain_when_due(event):
+        if isinstance(event, Waiting) and "the control" in event.what and event.elapsed >= seconds:
+            with drill.database.editing() as content:
+                content["tables"]["table orders"].clear()
+
+    request.addfinalizer(TRACE.subscribe(drain_when_due))
+    drill.edit(AFTER_BACKUP, lambda content: content["tables"]["table orders"].pop())
+    drill.edit(AFTER_RESTORE, lambda content: content["tables"]["table orders"].clear())
     assert drill.run() == result
 
 
