@@ -1,24 +1,28 @@
 #!/bin/bash
 # Bring back the nodes that are outside the swarm, with their missing data, and the swarm state if no manager has it.
 # Run it where ssh reaches every node by its name, as root or with sudo.
-# Usage: restore-swarm.sh [--overwrite] [--before=TIME] [--skip=NAME]...
+# Usage: restore-swarm.sh [--overwrite] [--yes] [--before=TIME] [--skip=NAME]...
 #   --overwrite     also take the data that still exists back to the backup, on every node; a terminal is asked first
+#   --yes           do not ask
 #   --before=TIME   use the last backup that ended before that time, such as '2026-03-01 12:00 +0100'
 #   --skip=NAME     restore no data for this node, database service, volume or path; NODE:NAME means only that node's
 
 # shellcheck source-path=SCRIPTDIR
 source "$(dirname "$(realpath "$0")")/common.sh"
+source "$here/placement.sh"
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-ssh_options=(-n -o BatchMode=yes -o ConnectTimeout=10 -o ControlMaster=auto -o ControlPersist=20 -S "$scratch/%C")
+ssh_options=(-o BatchMode=yes -o ConnectTimeout=10 -o ControlMaster=auto -o ControlPersist=20 -S "$scratch/%C")
 # A load can be silent for hours.
 ssh_options+=(-o ServerAliveInterval=30)
 
+# [input=FILE] on NODE COMMAND...
+input=/dev/null
 on() {
     local command=("${@:2}")
     # shellcheck disable=SC2029
-    ssh "${ssh_options[@]}" "$1" "\$([ \$(id -u) = 0 ] || echo sudo -n) ${command[*]@Q}"
+    ssh "${ssh_options[@]}" "$1" "\$([ \$(id -u) = 0 ] || echo sudo -n) ${command[*]@Q}" < "$input"
 }
 swarm() { on "$manager" docker "$@"; }
 describe() { swarm node inspect --format "$2" "$1"; }
@@ -35,15 +39,19 @@ restore_on() {
 }
 output_of() { cat /dev/null "$scratch/$1".*; }
 
-# run_stage STAGE NODE...: run it on those nodes at once, and fail if it fails on any.
+# run_stage STAGE NODE...: run it on those nodes at once, and fail if it fails on any. Set `succeeded` to the others.
 run_stage() {
-    local node job jobs=() status=0
+    local node
+    local -A jobs
+    succeeded=()
     for node in "${@:2}"; do
         restore_on "$node" "$1" &
-        jobs+=($!)
+        jobs[$node]=$!
     done
-    for job in "${jobs[@]}"; do wait "$job" || status=1; done
-    return "$status"
+    for node in "${@:2}"; do
+        if wait "${jobs[$node]}"; then succeeded+=("$node"); fi
+    done
+    ((${#succeeded[@]} == $# - 1))
 }
 
 # Set `outside` to the nodes that are in no swarm, and `manager` to a working manager if there is one.
@@ -147,11 +155,19 @@ take_over() {
 
 # The restored manager leads, and the backup never restarts a leader.
 hand_over_leadership() {
-    local node others=()
+    local node leader autolock others=() rejoined=''
+    leader=$(swarm node ls --format '{{if eq .ManagerStatus "Leader"}}{{.Hostname}}{{end}}' | xargs)
+    [[ $STATE_NODE && $leader == "$STATE_NODE" ]] || return 0
     for node in "${MANAGER_NODES[@]}"; do
         [[ $node == "$STATE_NODE" ]] || others+=("$node")
+        rejoined+=$(old_entries "$node")
     done
-    ((${#others[@]} >= 2)) || return 0
+    [[ $rejoined && ${#others[@]} -ge 2 ]] || return 0
+    autolock=$(swarm info --format '{{.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers}}')
+    if [[ $(on "$STATE_NODE" docker ps --quiet) || $autolock == true ]]; then
+        say "Warning: $STATE_NODE leads, so it cannot save the swarm state. With containers or autolock, it is not restarted."
+        return 0
+    fi
     for node in "${others[@]}"; do wait_for on "$node" docker node ls; done
     say "Stopping Docker on $STATE_NODE until another manager leads."
     manager=${others[0]}
@@ -162,10 +178,11 @@ hand_over_leadership() {
     )
 }
 
-options=() skipped=()
+options=() skipped=() assume_yes=''
 for argument; do
     case $argument in
     --overwrite) options+=("$argument") ;;
+    --yes) assume_yes=yes ;;
     --skip=?*) skipped+=("${argument#*=}") ;;
     --before=?*) options+=("--before=@$(past_time "${argument#*=}")") ;;
     -h | --help) usage; exit ;;
@@ -185,30 +202,41 @@ for node in "${nodes[@]}"; do
         say "$node is in the swarm, so its data is left alone."
     fi
 done
-run_stage list "${targets[@]}" ||
-    fail "No data was replaced, and no node has joined. Fix the causes above, or keep all data of a node with --skip=NODE."
+run_stage list "${targets[@]}" || fail "No data was replaced, and no node has joined. Fix the causes above, and run this again."
 for name in "${skipped[@]}"; do check_skip "$name"; done
 output_of list | sed -n 's/^live //p' | mapfile -t live
 confirm "${live[@]}"
 if ! { run_stage fetch "${targets[@]}" && { [[ $manager ]] || restore_on "$STATE_NODE" fetch-state; }; }; then
-    run_stage discard "${targets[@]}"
-    fail "No data was replaced on any node. Fix the cause above, or go on without that part with --skip=NODE:NAME."
+    run_stage discard "${targets[@]}" || true
+    fail "No data was replaced on any node. Fix the cause above, and run this again."
 fi
 # The nodes' warnings are the closing lines, however this ends.
 trap 'output_of apply >&2; rm -rf "$scratch"' EXIT
+if [[ $manager ]]; then
+    resume_scheduling
+    pin_services "${targets[@]}" "${outside[@]}"
+fi
 # Data comes first, so that no task starts without it.
 run_stage apply "${targets[@]}" || fail "The restore is unfinished. Fix the cause above, and run it again." \
-    "Add --skip=NODE for each node whose data is restored."
+    "${succeeded[*]:+To keep the data that is restored, add: ${succeeded[*]/#/--skip=}}"
 restored=
 if [[ ! $manager ]]; then
-    restore_on "$STATE_NODE" apply-state
+    on "$STATE_NODE" bash -c "$(declare -f force_and_pause); force_and_pause $PAUSED" ||
+        fail "The data is restored, but not the swarm. Fix the cause above, and run this again."
     manager=$STATE_NODE restored=$STATE_NODE
+    resume_scheduling
 fi
 for node in "${outside[@]}"; do
     [[ $node == "$restored" ]] || join "$node"
+done
+list_moved_services | mapfile -t moved
+hand_over_leadership
+for line in "${moved[@]}"; do say "$line"; done
+for node in "${nodes[@]}"; do
+    take_over "$node"
     on "$node" rm -f "$work/restored"
 done
-if [[ $restored ]]; then hand_over_leadership; fi
-for node in "${nodes[@]}"; do take_over "$node"; done
+unpin_services
 check_services
+((${#moved[@]} == 0)) || fail "The data and the nodes are restored, but some services run without that data. See above."
 say "The restore is complete. Check \`docker service ls\`."

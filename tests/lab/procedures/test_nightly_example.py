@@ -44,6 +44,31 @@ def test_nightly_example_restores_a_lost_node_without_overwrite(tmp_path):
     assert_restores([EXAMPLE / "certify", EXAMPLE / "lost-node.yaml"], tmp_path / "reports")
 
 
+def test_interrupted_swarm_restore_keeps_an_unpinned_service_with_its_data(tmp_path):
+    subprocess.run([EXAMPLE / "certify", "--check"], check=True)  # builds the images
+    project = shutil.copytree(EXAMPLE, tmp_path / "nightly")
+    shutil.copy(OPERATE, project)
+    stack = read_yaml(project / "stack/compose.yaml").data
+    stack["volumes"]["notes"] = {}
+    stack["services"]["notes"] = {
+        "image": stack["services"]["web"]["image"],
+        "configs": stack["services"]["web"]["configs"],
+        "volumes": ["notes:/notes"],
+        "deploy": {"endpoint_mode": "dnsrr"},
+    }
+    (project / "stack/compose.yaml").write_text(yaml.safe_dump(stack), encoding="utf-8")
+    drill = read_yaml(project / "drill.yaml").data
+    drill["carry"].append(OPERATE.name)
+    drill["data"]["volumes"].append("notes")
+    step = {"on": "client", "timeout": "10m"}
+    drill["data"]["seed"].append({"run": "./operate.sh unpinned_service_moved", **step})
+    drill["restore"] = [{"run": "./operate.sh interrupted_while_loading interrupted_while_joining", **step}]
+    drill["strict"] = False  # an unpinned service with a volume gets a warning
+    (project / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")
+    command = [BIN / "swarmdrill", "certify", project / "drill.yaml", "--disaster=everything-lost", "--timeout-scale=3"]
+    assert_restores(command, tmp_path / "reports")
+
+
 def test_nightly_example_refuses_and_restores_parts(tmp_path):
     subprocess.run([EXAMPLE / "certify", "--check"], check=True)  # builds the images
     project = shutil.copytree(EXAMPLE, tmp_path / "nightly")

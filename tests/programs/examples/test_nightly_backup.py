@@ -391,6 +391,7 @@ def test_swarm_restore_stops_before_it_changes_any_node(node, state, failing, re
     assert reason in node.output
     assert "apply" not in node.calls
     assert "swarm join" not in node.calls
+    assert "--skip" not in node.output, "a skipped node would start its services empty"
 
 
 def test_node_restore_fills_a_tree_without_files_and_can_be_repeated(node):

@@ -100,6 +100,52 @@ rejoins() {
 }
 one_manager_lost() { rejoins manager2; }
 
+restore_swarm=/opt/procedure/nightly-backup/restore-swarm.sh
+has_note() { ssh -n "$1" 'docker exec $(docker ps -qf name=app_notes) cat /notes/note'; }
+
+# app_notes has no constraint, and Swarm moves it when its node is lost. The printed command moves it back.
+unpinned_service_moved() {
+    ssh -n manager1 docker service update -q --constraint-add node.hostname==manager2 app_notes
+    ssh -n manager1 docker service update -d --constraint-rm node.hostname==manager2 app_notes
+    show manager2 "echo saved > /var/lib/docker/volumes/app_notes/_data/note && $backup"
+    ssh -n manager2 'systemctl stop docker.socket docker; rm -r /var/lib/docker/{swarm,containers,volumes/*}; systemctl start docker'
+    until ssh -n manager1 docker service ps app_notes | grep -E '(manager|worker)1 +Running +Running'; do sleep 2; done
+    if $restore_swarm 2>&1 | tee /tmp/output; then exit 1; fi
+    ssh -n manager1 "$(grep -oP 'To move it back: \K.*' /tmp/output) --quiet"
+    has_note manager2
+    ssh -n manager1 docker service update -d --constraint-rm node.hostname==manager2 app_notes
+    if $restore_swarm --overwrite --yes --skip={manager1,manager3,worker1} 2>&1 | tee /tmp/output; then exit 1; fi
+    grep -q 'app_notes is not pinned' /tmp/output
+    has_note manager2
+}
+
+# interrupt_when COMMAND...: start the restore, and close its terminal as soon as the command succeeds.
+interrupt_when() {
+    : > /tmp/interrupted
+    setsid $restore_swarm &>> /tmp/interrupted &
+    until "$@" 2> /dev/null; do
+        kill -0 $! || { cat /tmp/interrupted; exit 1; }
+        sleep 0.2
+    done
+    kill -HUP -- -$!
+    wait $! || cat /tmp/interrupted
+}
+
+interrupted_while_loading() {
+    interrupt_when ssh -n worker1 docker pause nightly-backup-load
+    if $restore_swarm 2>&1 | tee /tmp/output; then exit 1; fi
+    [[ $(< /tmp/output) == *[Ww]ait* && $(< /tmp/output) != *--skip* ]]
+    ssh -n worker1 'docker unpause nightly-backup-load; flock /var/lib/nightly-backup/lock true'
+}
+
+interrupted_while_joining() {
+    interrupt_when grep -q 'has joined' /tmp/interrupted
+    $restore_swarm
+    has_note manager2
+    wait_for_managers
+    show manager3 $backup
+}
+
 for name; do
     echo "== $name"
     "$name"
