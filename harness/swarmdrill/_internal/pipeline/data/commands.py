@@ -13,7 +13,7 @@ from functools import partial
 from typing import NamedTuple
 
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.errors import ConditionNotMet, UsageProblem
+from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message, summarize_error
 from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
@@ -237,6 +237,8 @@ def _exec_query(cluster: Cluster, task: RunningContainer, query: Query, blank_re
         reply = machine.engine.typed(
             line, why=message("read the data"), timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec
         )
+        if not reply.stdout.strip():  # the node's shell failed, and not the query
+            raise LabBroken(message("{what} could not be checked: {why}", what=blank_result.query, why=reply.text))
         checksum, _file_name, exit_code = reply.stdout.split()
         stderr = machine.shell.quietly(f"head --bytes=300 {_STDERR_FILE}").strip() if int(exit_code) != 0 else ""
     digest = "" if checksum in _BLANK_CHECKSUMS else hmac_digest(checksum)
