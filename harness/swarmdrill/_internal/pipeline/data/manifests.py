@@ -273,7 +273,8 @@ def join_by_file(manifests: Sequence[Path | None]) -> Iterator[list[Entry | None
     with ExitStack() as stack:
         files = [stack.enter_context(path.open(encoding="ascii")) if path else iter(()) for path in manifests]
         if len(files) == 1:  # it needs no merge
-            yield from ([_parse_entry(line)] for line in files[0])
+            for line in files[0]:
+                yield [_parse_entry(line)]
         lines = [next(each, "") for each in files]
         while first := min(filter(None, lines), default=""):
             prefix = first[: first.index(" ") + 1]
