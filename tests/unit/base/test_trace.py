@@ -165,7 +165,8 @@ class TestStatus:
     def test_other_errors_break_the_step(self, events: list[Event], kind: type[BaseException]) -> None:
         with pytest.raises(kind), trace.step("x"):
             raise kind(message("gone"))
-        assert (events[-1].status, events[-1].error) == (StepStatus.BROKEN, "gone")
+        error = "interrupted" if kind is KeyboardInterrupt else "gone"
+        assert (events[-1].status, events[-1].error) == (StepStatus.BROKEN, error)
 
     def test_expected_error_marks_the_step_refused(self, events: list[Event]) -> None:
         with pytest.raises(LabBroken), trace.expecting_refusal(LabBroken), trace.step("x"):

@@ -18,7 +18,7 @@ def project(tmp_path, monkeypatch):
 def test_without_a_command_the_commands_are_listed(capsys):
     with pytest.raises(SystemExit, match="2"):
         main([])
-    assert re.findall(r"(?m)^  ([a-z]+) ", capsys.readouterr().err)[:2] == ["init", "certify"]
+    assert re.findall(r"(?m)^  ([a-z]+)  ", capsys.readouterr().err)[:3] == ["scenarios", "init", "certify"]
 
 
 @pytest.mark.parametrize(("argv", "usage"), [(["help"], "COMMAND"), (["help", "init"], "init")])

@@ -61,7 +61,8 @@ def outage(**services):
 def certify(checkpoint):
     stored = [StoredReason.from_reason(each, Disaster.VOLUMES_LOST) for each in checkpoint.assess().failures]
     result = DisasterResult(Disaster.VOLUMES_LOST, DrillVerdict.DOES_NOT, 1, (), (), (), (), (), {})
-    return [*Answer("✗", [*disaster_rows(SimpleNamespace(reasons=stored), result)]).format()]
+    certificate = SimpleNamespace(reasons=stored, missing_proof=(), unproven=())
+    return [*Answer("✗", [*disaster_rows(certificate, result)]).format()]
 
 
 def fault_lines(report):

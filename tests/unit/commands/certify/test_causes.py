@@ -29,7 +29,8 @@ def test_one_cause_gives_one_finding_and_one_piece_of_advice():
     reasons = [*map(stored, ["not-serving", "data-empty", "data-empty", "step-failed"])]
     reasons += [stored("nothing-backed-up", at_fault="backup"), stored("step-failed", at_fault="backup")]
     result = DisasterResult(Disaster.VOLUMES_LOST, DrillVerdict.DOES_NOT, 1, (), (), (), (), (), {})
-    assert [text for _, text in disaster_rows(SimpleNamespace(reasons=reasons), result)] == [
+    certificate = SimpleNamespace(reasons=reasons, missing_proof=(), unproven=())
+    assert [text for _, text in disaster_rows(certificate, result)] == [
         "seen (the backup is at fault) [step-failed]",
         "seen [data-empty]",
         "seen [data-empty]",

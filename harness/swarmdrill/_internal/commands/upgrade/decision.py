@@ -232,7 +232,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         coverage=[each for each in build_coverage_table(upgrade_checkpoints) if each.kind != "image"],
         assumptions=[*notes.assumptions, *describe_image_assumptions(notes.missing_images)],
         missing_images=notes.missing_images,
-        missing_proof=notes.missing_proof,
+        missing_proof=list(notes.missing_proof),
         warnings=[*notes.left_data.warnings.values(), *dict.fromkeys(_find_rollback_warnings(results))],
     )
 
