@@ -1,5 +1,6 @@
 """Apply a drill file's rule for missing proof: to a lab's observations, and in advance for `--check`."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
@@ -77,12 +78,18 @@ def _find_skipped_steps(declared: DeclaredData) -> Iterator[MissingProof]:
 def warn_of_untested_data(declared: DeclaredData, nodes: Nodes) -> Iterator[Message]:
     """Name the listed data that none of the disasters can destroy, wherever its tasks run."""
     drill, accepted = declared.drill.drill, read_proof_rule(declared).accepted
+    writable: dict[str, set[str]] = defaultdict(set)  # by service
+    for mount in (each for each in declared.mounts if not each.read_only):
+        writable[mount.service].add(mount.name)
+    models = {
+        f"{stack}_{name}": each for stack, file in declared.stacks.items() for name, each in file.services.items()
+    }
     untested = []
     for name, services in _list_data(declared).items():
-        stores = {each.name for each in declared.mounts if each.service in services and not each.read_only}
-        stores = {name} if name in stores else stores
+        stores = writable[name] if services == {name} else {name}
         is_shared = bool(stores) and all(map(declared.shared_path_of, stores))
-        holders = set() if is_shared else _list_possible_nodes(declared, services, nodes)
+        eligible = {node for each in services for node in eligible_nodes(models[each], nodes)}
+        holders = set() if is_shared else eligible or {*nodes}  # setup steps may add the labels that it needs
         is_tested = any(_may_destroy(each, drill.victims.get(each, ""), holders) for each in drill.disaster_names)
         if not is_tested and accepted.isdisjoint({name, *stores}):
             untested.append(name)
@@ -98,16 +105,11 @@ def _list_data(declared: DeclaredData) -> dict[str, set[str]]:
     """Return the services that use each listed store or database. A query counts only if nothing else is listed."""
     data = declared.data
     stores = declared.resolve_stores(*data.volumes, *data.binds).union(*map(declared.stores_for_query, data.queries))
-    users = {name: {each.service for each in declared.mounts if each.name == name} for name in sorted(stores)}
+    users = {name: set[str]() for name in sorted(stores)}
+    for mount in (each for each in declared.mounts if each.name in stores):
+        users[mount.name].add(mount.service)
     users |= {name: {name} for each in data.databases for name in declared.resolve_services(each.service)}
     return users or {name: set() for name in data.query_names}
-
-
-def _list_possible_nodes(declared: DeclaredData, services: set[str], nodes: Nodes) -> set[str]:
-    """Return the nodes that the constraints allow, or all of them if only the lab can tell."""
-    stacks = declared.stacks.items()
-    models = (each for stack, file in stacks for name, each in file.services.items() if f"{stack}_{name}" in services)
-    return {name for each in models for name in eligible_nodes(each, nodes)} or {*nodes}
 
 
 def _may_destroy(disaster: DisasterName, victim: str, holders: set[str]) -> bool:

@@ -15,8 +15,8 @@ from swarmdrill._internal.judge.data_model import DataBaseline, DataState, NodeC
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
-from swarmdrill._internal.pipeline.control.changes import find_file_changes, list_later_files
 from swarmdrill._internal.pipeline.data import nodes
+from swarmdrill._internal.pipeline.data.control_changes import find_file_changes, list_later_files
 from swarmdrill._internal.pipeline.data.file_names import name_differing_files
 from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests
 from swarmdrill._internal.pipeline.data.restore_record import DataReading, RestoreRecord

@@ -184,7 +184,7 @@ def boot(*_):
     cluster.__class__ = Cluster
     return cluster
 
-def deploy(*_):
+def deploy(*_, **options):
     raise globals()[sys.argv[1]](message("the stack does not start"))
 
 LabManager.cluster = boot

@@ -142,15 +142,21 @@ def test_restored_files_must_match_even_if_a_query_does(drill, flaw, expected):
     [
         ({"log.2": "tuesday, continued"}, {}, PASS),
         ({"photo": "another picture"}, {}, PASS),  # one of the ten updates that need no control
-        ({"log.1": None, "log.3": "wednesday"}, QUERIED, PASS),
+        ({"log.1": None, "log.3": "wednesday"}, QUERIED, UNPROVEN),
         ({"log.1": None, "log.3": "wednesday"}, {}, UNPROVEN),
         ({"log.1": None, "log.2": None, "log.3": "wednesday"}, QUERIED, [LOSS, "data-discarded"]),
-        ({"journal": "compacted"}, QUERIED, PASS),
+        ({"journal": "compacted"}, QUERIED, [LOSS, "data-discarded"]),
         ({"journal": "compacted"}, {}, [LOSS, "data-discarded"]),
     ],
 )
-def test_application_may_rotate_or_compact_files_only_if_a_query_confirms_the_data(drill, writes, data, expected):
+def test_a_query_excuses_no_change_that_the_control_does_not_make(drill, writes, data, expected):
     assert drill.run(data, restore=[drill.restore, RESTART, drill.edit(writes)]) == expected
+
+
+@pytest.mark.parametrize("writes", [{"log.1": None, "log.3": "wednesday"}, {"journal": "compacted"}], ids=str)
+def test_application_may_rotate_or_compact_files(drill, writes):
+    drill.edit_at_start(writes)
+    assert drill.run(QUERIED, restore=[STOP, drill.restore, START]) == PASS, drill.findings
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,7 @@ from swarmdrill._internal.judge.later_changes import (
     list_excesses,
 )
 from swarmdrill._internal.judge.restored_part import RestoredPart
-from swarmdrill._internal.pipeline.control.changes import (
+from swarmdrill._internal.pipeline.data.control_changes import (
     ControlRun,
     find_lost_tables,
     find_row_changes,

@@ -133,6 +133,7 @@ def _describe_unknown_field(key_path: FieldPath, models: Sequence[type[BaseModel
     field_names = [name for model in searched_models for name in _field_types(model) if name != key_path[-1]]
     unknown = str(key_path[-1])
     is_typo = bool(get_close_matches(unknown, field_names, cutoff=_TYPO_SIMILARITY))
+    is_typo |= unknown in COMMAND_KEYS and any(each in field_names for each in COMMAND_KEYS)
     sections = [] if is_typo or not parent_models else _find_sections_with(unknown, models[0], key_path)
     if sections == [""]:
         return message("{name} belongs at the top level", name=unknown)

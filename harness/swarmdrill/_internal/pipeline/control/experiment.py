@@ -14,11 +14,10 @@ from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.services import stable_tasks
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.control import changes
-from swarmdrill._internal.pipeline.control.changes import Changes
 from swarmdrill._internal.pipeline.control.lab_copy import list_containers, list_copies, read_server
 from swarmdrill._internal.pipeline.control.services import ControlServices
-from swarmdrill._internal.pipeline.data import commands
+from swarmdrill._internal.pipeline.data import commands, control_changes
+from swarmdrill._internal.pipeline.data.control_changes import Changes
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
 from swarmdrill._internal.pipeline.data.long_work import READ, reporting_progress
@@ -193,8 +192,8 @@ class Experiment:
             at_copy = self._copy.servers.get(key)
             if at_copy and not at_copy.reading.problem and key in at_start:
                 # The copy may have caught a worker in the middle of a job, which it then finished.
-                earlier = changes.find_row_changes(history, at_copy) if server.first.in_memory else Changes()
-                self._at_start[key] = changes.find_lost_tables(history, at_copy, at_start[key]), earlier
+                earlier = control_changes.find_row_changes(history, at_copy) if server.first.in_memory else Changes()
+                self._at_start[key] = control_changes.find_lost_tables(history, at_copy, at_start[key]), earlier
 
     def _read_database(self, part: ControlPart, database: TrackedDatabase) -> tuple[ControlPart, Changes]:
         key, history = database.found.key, database.history
@@ -208,10 +207,10 @@ class Experiment:
         if now.reading.problem:
             return unread
         lost, earlier = self._at_start.get(key, (set(), Changes()))
-        found = changes.find_row_changes(history, now)
+        found = control_changes.find_row_changes(history, now)
         found.add(earlier)
         now.rows_file.unlink()
-        return replace(part, lost_areas=tuple(sorted(lost | changes.find_unread_tables(history, now)))), found
+        return replace(part, lost_areas=tuple(sorted(lost | control_changes.find_unread_tables(history, now)))), found
 
     def _read_files(self) -> Iterator[tuple[ControlPart, Changes]]:
         reader = self._tracker.create_restore_reader(self._context.roles)
@@ -221,7 +220,7 @@ class Experiment:
             if reference := references.get((store.name, original)):
                 part = ControlPart(str(store), original, (store.name,))
                 if manifest := manifests.get((store.name, location)):
-                    yield part, changes.find_file_changes(reference, manifest)
+                    yield part, control_changes.find_file_changes(reference, manifest)
                 else:
                     yield replace(part, problem=message("it could not be read in the control")), Changes()
 

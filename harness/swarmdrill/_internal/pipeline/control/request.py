@@ -17,9 +17,9 @@ from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.restored_part import RestoredPart
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.control.changes import Changes, ControlRun, list_later_files, list_later_rows
 from swarmdrill._internal.pipeline.control.experiment import Experiment
 from swarmdrill._internal.pipeline.control.lab_copy import LAB_ERRORS
+from swarmdrill._internal.pipeline.data.control_changes import Changes, ControlRun, list_later_files, list_later_rows
 from swarmdrill._internal.pipeline.data.restore_record import RestoreRecord
 from swarmdrill._internal.pipeline.data.tracker import DataTracker
 

@@ -16,8 +16,8 @@ from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.control.changes import ControlRun
 from swarmdrill._internal.pipeline.data.containers import RunningContainer
+from swarmdrill._internal.pipeline.data.control_changes import ControlRun
 from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
 from swarmdrill._internal.pipeline.data.locations import holder_of
 from swarmdrill._internal.pipeline.data.long_work import COPIED, reporting_progress
