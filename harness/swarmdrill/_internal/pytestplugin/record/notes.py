@@ -19,9 +19,9 @@ from swarmdrill._internal.base.serialization import extract_messages, restore_me
 from swarmdrill._internal.base.statistics import Trial
 from swarmdrill._internal.base.text import collapse_whitespace
 from swarmdrill._internal.base.trace import first_error_line, step_status_for_error
+from swarmdrill._internal.pipeline.job import JOB_PLUGIN_NAME
 from swarmdrill._internal.procedures.copy_checks import RESTORE_CHECKS
 from swarmdrill._internal.pytestplugin import items, session
-from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 from swarmdrill._internal.pytestplugin.session import RAN_TO_END, settings_of
 from swarmdrill._internal.reports.conclusions import NO_CLAIM
 from swarmdrill._internal.reports.log_history import format_log_table
@@ -99,7 +99,7 @@ class ResultCollector:
             return
         self._verdicts = []
         subject = collapse_whitespace(items.docstring_of(item).partition("\n\n")[0]).removesuffix(".")
-        if subject and not job_of(item.config):
+        if subject and not item.config.pluginmanager.has_plugin(JOB_PLUGIN_NAME):
             self._verdicts.append(Verdict(NO_CLAIM, Outcome.HELD, expected=quoted(subject), observed=NO_MESSAGE))
 
     def failure_attributes(self, item: pytest.Item, verdict: VerdictGiven) -> dict[str, Any]:
