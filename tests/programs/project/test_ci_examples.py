@@ -129,7 +129,7 @@ def test_no_job_is_hidden_from_the_schema(example: str) -> None:
 def test_shell_snippets_are_valid(example: str) -> None:
     snippets = list(shell_snippets(load_yaml(example)))
     # One snippet must start swarmdrill, directly or through the action's script. Otherwise the search missed some.
-    assert any(re.search(r'swarmdrill (drill|"\$_command")|/run-action"', each) for each in snippets)
+    assert any(re.search(r'swarmdrill (scenarios|"\$_command")|/run-action"', each) for each in snippets)
     assert [shell_problem(each) for each in snippets] == [""] * len(snippets)
 
 
