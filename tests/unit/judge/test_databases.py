@@ -18,9 +18,10 @@ from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.database_results import list_delays
+from swarmdrill._internal.judge.missing_proof import find_missing_proof, find_untested_data
 from swarmdrill._internal.judge.objects import find_backup_side_effects
 from swarmdrill._internal.judge.provenance import downgrade_disproved_findings
-from swarmdrill._internal.judge.reasons import Cause, Reason, Severity
+from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.pipeline.backup import findings_after_backup
 
@@ -50,6 +51,15 @@ def replay_findings(recording):
     ]
 
 
+def replay_unproven(checkpoints):
+    """Return the data that the verdict line names as not proven, including what the disaster did not destroy."""
+    missing = [*find_missing_proof(checkpoints)]
+    if checkpoints and checkpoints[-1].baseline.data.restore_has_begun:
+        missing += find_untested_data(checkpoints[-1])
+    names = {each.name for each in missing if not each.is_traffic}
+    return names | {each.subject for each in find_unproven_data(checkpoints)}
+
+
 @pytest.mark.parametrize("case", cases().values(), ids=lambda case: case.name)
 def test_replay_gives_the_expected_verdict(case):
     (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case.name}.json.gz").read_bytes()))
@@ -62,8 +72,7 @@ def test_replay_gives_the_expected_verdict(case):
     assert causes.isdisjoint(case.absent), "no cause that the case lists as absent is reported, even as a warning"
     assert failures <= {*case.expect, *case.also}, "no failure is reported that the case does not allow"
     assert bool(failures | failed_steps) == (case.status == 1), "the drill fails if the case expects exit code 1"
-    unproven = {each.subject for each in reasons if each.cause is Cause.DATA_NOT_PROVEN}
-    assert unproven == {*case.unproven}, "exactly the expected volumes get the warning data-not-proven"
+    assert replay_unproven(recording.checkpoints) == {*case.unproven}, "exactly the expected data is not proven"
     statuses = {each.name: each.status for each in build_coverage_table(recording.checkpoints)}
     assert case.coverage.items() <= statuses.items(), "the coverage table has the expected rows"
 
