@@ -2,9 +2,11 @@
 
 import gzip
 import re
+from contextlib import chdir
 from datetime import UTC, datetime
 from itertools import takewhile
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from manual.examples import ROOT, Example
 from swarmdrill._internal.cli.certify.output import format_certificate
@@ -44,7 +46,8 @@ def read_output(example: Example) -> list[str]:
         lines = [OMITTED, *terminal_summary(outcome, Path("reports"), STYLE)]
     elif example.certificate_file.is_file():
         certificate = CERTIFICATE_ADAPTER.validate_json(example.certificate_file.read_bytes())
-        lines = [OMITTED, *format_certificate(certificate, Path("reports"), style=STYLE).splitlines()]
+        with TemporaryDirectory() as empty, chdir(empty):  # the summary lists the transcripts that it finds
+            lines = [OMITTED, *format_certificate(certificate, Path("reports"), style=STYLE).splitlines()]
     elif example.output_file.is_file():
         lines = example.output_file.read_text(encoding="utf-8").strip("\n").splitlines()
     else:

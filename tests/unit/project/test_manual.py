@@ -3,6 +3,7 @@
 import re
 import runpy
 import tomllib
+from pathlib import Path
 
 import pytest
 
@@ -108,7 +109,10 @@ def test_excerpt_marks_what_it_leaves_out_and_needs_its_lines():
         rendering.excerpt(["a"], start="reworded", stop="")
 
 
-def test_recorded_certificate_is_shown_as_the_terminal_summary(monkeypatch):
+def test_recorded_certificate_is_shown_as_the_terminal_summary(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    Path("reports").mkdir()
+    Path("reports/transcript-gw0.txt").write_text("of another run")
     monkeypatch.setattr("manual.examples.RECORDED", ROOT / "tests/unit/compat/released")
     block = rendering.render(Example(name="certificate", command="swarmdrill certify", needs="lab"))
     assert block.startswith("$ swarmdrill certify\n...\n")
