@@ -8,12 +8,16 @@ A step that ends with `sleep 60; true` waits for the signal. `true` keeps bash f
 
 import json
 import os
+import runpy
 import select
 import signal
 import subprocess
 import sys
+import threading
 from contextlib import contextmanager, suppress
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from importlib.resources import files
+from urllib.error import HTTPError
 
 import pytest
 
@@ -176,3 +180,42 @@ def test_listing_shows_a_change_that_keeps_size_and_time(tmp_path):
         listings.append(run_backup_files("list", tmp_path, tmp_path / "missing"))
     original, changed, changed_back = listings
     assert original == changed_back != changed
+
+
+@contextmanager
+def serving_buckets(errors):
+    """Yield the URL of a stand-in for SeaweedFS's filer. `errors` has an HTTP status for some of its directories."""
+    children = {"/buckets/": ["/buckets/emptied", "/buckets/kept"], "/buckets/kept/": ["/buckets/kept/object"]}
+
+    class Filer(BaseHTTPRequestHandler):
+        def do_GET(self):
+            directory = self.path.partition("?")[0]
+            if directory in errors:
+                self.send_error(errors[directory])
+                return
+            entry = {"FileSize": 1, "Mtime": "2026-01-02T03:04:05Z"}
+            entries = [
+                entry | {"FullPath": each, "Mode": 0 if each.endswith("object") else 1 << 31}
+                for each in children[directory]
+            ]
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(json.dumps({"Entries": entries}).encode())
+
+    with HTTPServer(("127.0.0.1", 0), Filer) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+@pytest.mark.parametrize("program", ["watch-backup", "backup-files"])
+def test_s3_listing_skips_only_a_directory_that_was_removed_meanwhile(program):
+    list_objects = runpy.run_path(str(PROGRAMS / program))["list_objects"]
+    with serving_buckets({"/buckets/emptied/": 404}) as url:
+        assert list(list_objects(url)) == ["/buckets/kept/object"]
+    for errors in ({"/buckets/emptied/": 500}, {"/buckets/": 404}):
+        with serving_buckets(errors) as url, pytest.raises(HTTPError) as raised:
+            list_objects(url)
+        raised.value.close()

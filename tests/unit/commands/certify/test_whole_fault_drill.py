@@ -580,6 +580,12 @@ def test_node_outage_spares_the_leader_and_the_follower_that_takes_the_backup(fa
         assert drill.report["trials"][0]["backup_failed"] is False
 
 
+def test_watcher_that_crashes_makes_the_verdict_unknown_and_its_error_is_shown(drill):
+    drill.project.handlers.reply(r"tail \S+ \S+/watch-backup\.output .*", "Traceback\nOSError: no such bucket\n")
+    assert drill.run("killed") == [3]
+    assert "OSError: no such bucket" in drill.unknown_causes
+
+
 def test_uploads_are_watched_on_the_machine_that_has_the_s3_server(drill):
     starts = []
     drill.project.handlers.add(".*systemctl restart swarmdrill-watch@watch-backup", starts.append)

@@ -16,7 +16,7 @@ from importlib.resources import files
 from typing import Any, Literal
 
 from swarmdrill._internal.base.errors import ConditionNotMet
-from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quoted
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet, wait_until
 from swarmdrill._internal.lab.servers import s3
 from swarmdrill._internal.lab.swarm.machine import Machine
@@ -138,13 +138,14 @@ def _why_still_busy(machine: Machine) -> Message:
     return busy if summary.get("survivors") else NO_MESSAGE  # `survivors` counts the backup's remaining processes
 
 
-def _read_events(machine: Machine) -> list[Mapping[str, Any]]:
-    return [json.loads(line) for line in read_watcher_log(machine, _WATCHER) if line.startswith("{")]
+def _parse_events(log: Sequence[str]) -> list[Mapping[str, Any]]:
+    return [json.loads(line) for line in log if line.startswith("{")]
 
 
 def _read_events_and_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
     """Make the watcher log a summary (SIGUSR1). Return its events without older summaries; the new one comes last."""
-    earlier_summaries = [each for each in _read_events(machine) if each["event"] == "summary"]
+    earlier_events = _parse_events(read_watcher_log(machine, _WATCHER))
+    earlier_summaries = [each for each in earlier_events if each["event"] == "summary"]
     machine.shell.quietly(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
     events = _wait_for_event(machine, "summary", count=len(earlier_summaries) + 1)
     *_, new_summary = [each for each in events if each["event"] == "summary"]
@@ -153,9 +154,12 @@ def _read_events_and_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
 
 def _wait_for_event(machine: Machine, kind: str, count: int) -> Sequence[Mapping[str, Any]]:
     def poll() -> Answer[Sequence[Mapping[str, Any]]]:
-        events = _read_events(machine)
-        logged_kinds = [each["event"] for each in events]
-        return Done(events) if logged_kinds.count(kind) >= count else NotYet(message("it is still running"))
+        log = read_watcher_log(machine, _WATCHER)
+        events = _parse_events(log)
+        if [each["event"] for each in events].count(kind) >= count:
+            return Done(events)
+        errors = [line for line in log if not line.startswith("{")]
+        return NotYet(quoted(errors[-1]) if errors else message("it is still running"))
 
     what = message("the backup watcher answers on {machine}", machine=machine)
     return wait_until(what, poll, timeout=_EVENT_TIMEOUT_SECONDS, clock=machine.shell.clock)
