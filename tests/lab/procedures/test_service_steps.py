@@ -41,9 +41,12 @@ def test_steps_run_in_global_services_jobs_and_images_without_a_shell(product):
 
 @pytest.mark.nightly
 def test_traffic_runs_during_each_backup_and_has_ended_at_each_restore(product):
-    """The drill's own steps check that, and their `user` and `stdin_file`."""
+    """The drill's own steps check that, and their `user` and `stdin_file`. The step sign-up works only once."""
     certificate = certify(product, "traffic")
-    assert (certificate["reasons"], certificate["unproven"]) == ([], [])
+    (warning,) = certificate["reasons"]
+    assert (warning["id"], certificate["unproven"]) == ("traffic-failed", [])
+    assert warning["text"].startswith("sign-up ")
+    assert "already failed before the restore" in warning["text"]
     stopped = [each for each in certificate["assumptions"] if "traffic" in each]
     assert stopped
     assert all("sign-up" in each for each in stopped)

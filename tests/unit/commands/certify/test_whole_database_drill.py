@@ -494,5 +494,6 @@ def test_traffic_that_fails_after_the_restore_is_a_warning_in_version_1(drill, f
         drill.project.when(fails_from, lambda: setattr(traffic, "status", 1))
     assert drill.run(data={"traffic": [{"name": "edit a page", "run": "edit"}]}, strict=True) == [PASS, *warnings]
     assert ("edit a page: private output" in drill.private_names) == bool(warnings)
+    assert (b"failed before the restore" in STORED_OUTCOME.dump_json(drill.outcome)) == (fails_from == AFTER_BACKUP)
     assert b"private output" not in STORED_OUTCOME.dump_json(drill.outcome)
     assert not traffic.is_running

@@ -61,6 +61,7 @@ class Traffic:
         self._steps: dict[int, TrafficStep] = {}  # by position in drill.yaml
         self._tallies: dict[int, _Tally] = {}  # by the step's position; empty while no traffic runs
         self._lines_read: dict[str, int] = {}  # by machine
+        self._worked_at_first_stop: dict[int, bool] = {}  # by the step's position; a later stop may follow a restore
 
     def start(self, declared: DeclaredData, roles: MachineRoles) -> None:
         """Start the traffic on the new deployment. Raises UsageProblem unless every step succeeds once."""
@@ -123,6 +124,7 @@ class Traffic:
             self._end_processes(roles)
             for number, tally in self._tallies.items():
                 self._report(number, tally)
+                self._worked_at_first_stop.setdefault(number, tally.works)
         self._tallies = {}
 
     def try_again(self, roles: MachineRoles) -> tuple[dict[str, Message], list[Message]]:
@@ -148,6 +150,12 @@ class Traffic:
             if not tally.successes:
                 name = self._name_of(number)
                 failures[name] = tally.describe_failure()
+                if not self._worked_at_first_stop.get(number, True):
+                    failures[name] = message(
+                        "{why}. It already failed before the restore, so check first that it can be repeated, and "
+                        "that the backup releases its locks",
+                        why=failures[name],
+                    )
                 output = steps.mask_variables(tally.last_error, self._variables)
                 lines = find_error_lines(output)[:_ERROR_LINES] or safe_lines(output)[-_ERROR_LINES:]
                 errors += [message("{name}: {why}", name=name, why=each) for each in lines]
