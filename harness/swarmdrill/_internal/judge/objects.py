@@ -52,6 +52,23 @@ def compare_states(before: ClusterState, after: ClusterState, *, same_ids: bool)
         yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_describe_same_kind(name, old_objects, new_objects))
 
 
+def find_rotated_credentials(before: ClusterState, after: ClusterState) -> Iterator[Reason]:
+    """Report the rotations that `compare_states` allows, for callers that have run none of the user's steps."""
+    paths = [each.path for each in list_rotated_fields(before, after)]
+    for old, new in zip(before.objects_with_prefix("cluster"), after.objects_with_prefix("cluster"), strict=False):
+        changes = find_changes(str(old), old.fields, new.fields)
+        if rotated := [each for each in changes if any(each.affects_field(f"{old} {path}") for path in paths)]:
+            yield _report_changes(rotated)
+
+
+def with_credentials_of(state: ClusterState, later: ClusterState) -> ClusterState:
+    """Return `state` with the cluster object of `later`, unless more than its credentials differ."""
+    old, new = (ClusterState(each.objects_with_prefix("cluster")) for each in (state, later))
+    if any(compare_states(old, new, same_ids=True)):
+        return state
+    return replace(state, objects=tuple(new.objects[0] if each.kind == "cluster" else each for each in state.objects))
+
+
 def _describe_same_kind(name: str, before: Collection[str], now: Collection[str]) -> tuple[str, ...]:
     """Return two lines of evidence: the objects of the same kind as `name` at the backup, and now."""
     kind = name.partition("/")[0] + "/"

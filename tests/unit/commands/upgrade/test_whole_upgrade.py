@@ -25,6 +25,7 @@ OLD, NEW = "26.1.5", "28.5.2"
 STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
 BACKUP = [STOP, {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}, START]
 RESTORE = [STOP, {"run": f"rm -rf {SWARM} && cp -a /root/state {SWARM}"}, START]
+ROTATE_TOKEN = "swarm join-token --quiet --rotate worker"
 DO_NOTHING, FAIL = {"run": "true"}, {"run": "cat /missing"}
 DATA = {"seed": [{"run": f"echo alice > {USERS_FILE}", "on": "manager1"}], "queries": [USERS_QUERY]}
 # The beginnings of the phases' titles.
@@ -230,6 +231,18 @@ def test_difference_from_the_baseline_is_a_no_go_that_only_the_restore_undoes(up
     assert change in upgrade.reasons
     assert upgrade.rollbacks == [("engines", 1, False), ("backup", 1, True)]
     assert upgrade.report["way_back"][0]["read"] is False
+
+
+def test_join_token_that_changes_in_the_upgrade_is_a_no_go(upgrade):
+    upgrade.when(COMPARISON, partial(upgrade.project.docker, ROTATE_TOKEN))
+    assert upgrade.run() == [1, "changed"]
+    (change,) = upgrade.report["changes"]
+    assert "JoinTokens.Worker" in change
+
+
+def test_procedure_may_rotate_a_join_token(upgrade):
+    rotate = {"run": f"docker {ROTATE_TOKEN}"}
+    assert upgrade.run("--depth=full", backup=[rotate, *BACKUP], restore=[*RESTORE, rotate]) == [0]
 
 
 def test_new_node_is_a_no_go(upgrade):

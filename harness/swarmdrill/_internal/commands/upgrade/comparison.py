@@ -12,7 +12,7 @@ from swarmdrill._internal.base.waiting import Done
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import list_cluster_volume_names
 from swarmdrill._internal.judge.attribution import difference_finding
 from swarmdrill._internal.judge.checks import WORKLOAD_CHECKS, Check
-from swarmdrill._internal.judge.objects import find_new_members
+from swarmdrill._internal.judge.objects import find_new_members, find_rotated_credentials
 from swarmdrill._internal.judge.observation import Baseline
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -59,6 +59,7 @@ def find_changes(
     checkpoint = check_recovery(context, stage, observer, baseline, seconds=seconds, conclusive_keys=conclusive_keys)
     yield from checkpoint.assess().failures
     after = checkpoint.observation.state or read_objects(context)  # read again if the last observation has none
+    yield from find_rotated_credentials(before, after)
     yield from map(difference_finding, find_new_members(before, after, replaced_machines))
 
 

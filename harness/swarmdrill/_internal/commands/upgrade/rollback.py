@@ -17,6 +17,7 @@ from swarmdrill._internal.commands.upgrade.comparison import find_changes, wait_
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
 from swarmdrill._internal.commands.upgrade.outcome import RollbackMethod, RollbackResult
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
+from swarmdrill._internal.judge.objects import with_credentials_of
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
 from swarmdrill._internal.observe.engine_state import dockerd_pids
 from swarmdrill._internal.observe.state import ClusterState
@@ -53,7 +54,10 @@ def back_up_for_rollback(deployment: Deployment) -> tuple[RestorePoint, Problems
         add_snapshot(deployment)
         if deployment.context.data_tracker.lab_copy:  # the requests that it held up must not count against the upgrade
             deployment.wait_for_probes()
-    return read_restore_point(deployment), failures
+    restore_point = read_restore_point(deployment)
+    if after_backup := journal.checkpoints[-1].observation.state:  # only the backup may rotate credentials
+        restore_point = replace(restore_point, state=with_credentials_of(restore_point.state, after_backup))
+    return restore_point, failures
 
 
 @dataclass
