@@ -531,8 +531,9 @@ class Cause(StrEnum):
         Severity.LOSS,
         "A backup that a fault hit left Docker or a service stopped.",
         message(
-            "Set a trap that undoes the stop before you stop anything, in the same script. No trap runs after SIGKILL,"
-            " so the next run must start Docker and the services even if it finds them stopped."
+            "Set a trap that undoes the stop before you stop anything, in the same script. A signal can also hit the "
+            "trap, so let it ignore signals and retry its command. No trap runs after SIGKILL, so the next run must "
+            "start Docker and the services even if it finds them stopped."
         ),
     )
     LAST_BACKUP_LOST = (
