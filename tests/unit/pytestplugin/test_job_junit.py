@@ -34,7 +34,7 @@ def test_outcome(disaster, pytestconfig, monkeypatch):
     outcome = DrillOutcome(disaster, DrillVerdict.WITH_LOSSES, [lost], step_errors=[errors])
     if disaster == "swarm-left":
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, unknown_causes=["Strict mode requires evidence"])
-    monkeypatch.setattr(certify, "run_drill", lambda *_: outcome)
+    monkeypatch.setattr(certify, "run_drill", lambda *_, **__: outcome)
     monkeypatch.setattr(certify, "_with_lab_notes", lambda *_: outcome)
     monkeypatch.setattr(certify, "_timeline", lambda _: None)
     certify.test_disaster(MagicMock(), disaster, pytestconfig, MagicMock())
@@ -55,7 +55,7 @@ run_job(job, scenario, Settings.read({}, lambda _: None), arguments, workers=sys
 """
 
 
-@pytest.mark.nightly
+@pytest.mark.session
 @pytest.mark.parametrize(("workers", "transcript"), [("0", "transcript.txt"), ("1", "transcript-gw0.txt")])
 def test_failure_has_reasons_and_advice_and_an_unknown_verdict_is_not_called_broken(
     workers: str, transcript: str, tmp_path: Path
