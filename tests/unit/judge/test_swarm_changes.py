@@ -62,6 +62,25 @@ def test_entries_from_the_advice_accept_the_change(kind, before, after):
     assert [*find_backup_side_effects(before.without(fields), after.without(fields), 1)] == []
 
 
+@pytest.mark.parametrize(
+    ("constraints", "is_changed"),
+    [
+        (["node.hostname == a", "node.labels.x==b c"], False),
+        (["node.hostname == a", "node.hostname==a", "node.labels.x==b c"], False),
+        (["node.hostname == a"], True),
+        (["node.hostname != a", "node.labels.x==b c"], True),
+        (["node.hostname == a", "node.labels.x==bc"], True),
+        (["node.hostname == a", "node.labels.x==b c", "node.role==worker"], True),
+    ],
+)
+def test_constraints_are_compared_by_their_effect(constraints, is_changed):
+    before, after = (
+        state("service", {"Spec": {"TaskTemplate": {"Placement": {"Constraints": each}}}})
+        for each in (["node.labels.x==b c", "node.hostname == a"], constraints)
+    )
+    assert any(compare_states(before, after, same_ids=True)) == is_changed
+
+
 def test_accepted_variable_excuses_no_other_and_values_stay_hidden():
     fields = accept("service/a Spec.TaskTemplate.ContainerSpec.Env.A")
     before = state("service", container(Env=["A=1", "B=secret", "C=1", "D=1", "E=1"])).without(fields)

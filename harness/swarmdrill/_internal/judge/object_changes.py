@@ -1,5 +1,6 @@
 """Describe how one swarm object has changed, and advise on the fields that differ."""
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
@@ -17,9 +18,20 @@ def find_changes(name: str, before: Mapping[str, Any], now: Mapping[str, Any]) -
         if each.path.endswith("ContainerSpec.Env"):
             old, new = (dict(line.partition("=")[::2] for line in lines or ()) for lines in (each.before, each.after))
             changes += find_differences(name, old, new, each.path)
-        else:
+        elif not _has_same_constraints(each):
             changes.append(each)
     return changes
+
+
+def _has_same_constraints(change: Difference) -> bool:
+    """Order, repetition and spaces around the operator have no effect, and `docker service update` sorts the list."""
+    if not change.path.endswith("Placement.Constraints"):
+        return False
+    old, new = (
+        {re.sub(r"\s*([=!]=)\s*", r"\1", each.strip(), count=1) for each in constraints or ()}
+        for constraints in (change.before, change.after)
+    )
+    return old == new
 
 
 def _variable_name(change: Difference) -> str:
