@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 # After the hangup, the program writes to a copy of its standard output, which must not fail.
+# It sleeps in short steps: a signal that arrives just before a sleep starts is handled only when the sleep ends.
 COMMAND = """
 import os, sys, time
 from swarmdrill._internal.cli.hangup import interrupting_on_hangup
@@ -14,7 +15,8 @@ reporter = os.dup(1)
 try:
     with interrupting_on_hangup():
         print("running", flush=True)
-        time.sleep(60)
+        for _ in range(1200):
+            time.sleep(0.05)
 except KeyboardInterrupt:
     os.write(reporter, b"take the lab down")
     sys.exit(130)
