@@ -15,6 +15,7 @@ services:
     <<: *saver
     environment: {PATH: /nowhere}
     entrypoint: [/bin/sleep, "9999"]
+    deploy: {placement: {constraints: [node.role == manager]}}  # or the disaster may move it away from its files
   nightly:
     <<: *saver
     entrypoint: [sh, -c, "date > /backups/nightly; echo nightly done"]
