@@ -44,6 +44,10 @@ class RecoveryTimes:
         paused = sum(min(end, moment) - start for start, end in self.pauses if start < moment)
         return moment - self.began - paused
 
+    def ended_at(self, phase: Milestone) -> float | None:
+        """Return when a phase was first seen to be over. Discovery has a time only if it was seen failing."""
+        return next((each.ended for each in self.spans if each.what == as_message(phase)), None)
+
     def record(self, baseline: Baseline, observation: Observation) -> None:
         """Check each phase against `observation`, and note the time of those that have just finished."""
         self.problems = {}

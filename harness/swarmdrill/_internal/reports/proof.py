@@ -10,9 +10,16 @@ from swarmdrill._internal.reports.answer import Label, Row, fix_rows, with_id
 
 
 def qualify_headline(
-    headline: str, missing: Sequence[MissingProof], gaps: Sequence[Message] = (), unproven: Sequence[str] = ()
+    headline: str,
+    missing: Sequence[MissingProof],
+    gaps: Sequence[Message] = (),
+    unproven: Sequence[str] = (),
+    *,
+    has_failed: bool,
 ) -> str:
     """Append what is not proven and the other `gaps`. `unproven` has the names in results of earlier versions."""
+    if has_failed:  # the names would read as the cause of the failure; `proof_rows` still lists them
+        missing, unproven = (), ()
     accepted = [each.name for each in missing if each.ruling is Ruling.ACCEPTED]
     names = dict.fromkeys([*unproven, *(each.name for each in missing if not each.is_traffic)])
     parts = []

@@ -357,11 +357,15 @@ def test_backups_are_judged_alone_and_together(
     assert re.findall(r"([✓✗!])[^✓✗!]*\(backup,\s+backup\)", capsys.readouterr().out) == [mark]
 
 
-def test_the_advice_for_a_single_replica_protects_local_data() -> None:
-    facts = SwarmFacts(**HEALTHY_FIELDS | {"services": [service({"Replicated": {"Replicas": 1}})]})
+@pytest.mark.parametrize(
+    ("constraints", "needs_pin"), [((), True), (("node.role==manager",), True), (("node.hostname==a",), False)]
+)
+def test_the_advice_for_a_single_replica_protects_local_data(constraints, needs_pin):
+    facts = SwarmFacts(**HEALTHY_FIELDS | {"services": [service({"Replicated": {"Replicas": 1}}, *constraints)]})
     (advice,) = (each.advice for each in run_preflight_checks(facts) if each.id == "replicas")
     assert "drain" not in advice
-    assert "pin the service to its current node" in advice
+    assert ("pin the service to its current node" in advice) is needs_pin
+    assert "Add replicas only to stateless services" in advice
 
 
 @pytest.mark.parametrize(("target", "result"), [("26.1.4", "warning"), ("26", None), ("26.1.5", None), ("28", None)])

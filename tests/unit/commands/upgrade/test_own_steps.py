@@ -109,6 +109,7 @@ def test_data_that_the_built_in_backups_restart_loses_is_a_no_go(rehearsal, caus
     rehearsal.project.patch.setattr(upgrade_run, "back_up_for_rollback", lambda _: (None, [failure]))
     assert rehearsal.run(DATABASE, data=DATA, **settings) == expected
     assert not rehearsal.packages.history
+    assert not rehearsal.report.get("stopped_step")
 
 
 @pytest.mark.parametrize(
@@ -124,6 +125,9 @@ def test_node_that_the_steps_do_not_return_is_a_no_go(rehearsal, steps, expected
     (reason,) = rehearsal.report["reasons"]
     assert expected in reason
     assert len(rehearsal.packages.history) == 1
+    stopped_step = f"✗ step 1, {rehearsal.report['stopped_step']}: the rehearsal stopped here"
+    assert stopped_step in rehearsal.ticket
+    assert stopped_step in Path("reports/upgrade.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("managers", [3])

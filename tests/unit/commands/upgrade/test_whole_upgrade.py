@@ -1,7 +1,9 @@
 """Complete runs of `upgrade` on a simulated swarm, from the command line to upgrade.json and the exit code."""
 
 import json
+import time
 from functools import partial
+from pathlib import Path
 
 import pytest
 
@@ -19,6 +21,7 @@ from swarmdrill._internal.commands.upgrade import engines
 from swarmdrill._internal.commands.upgrade.engines import ENGINE_CHANGE
 from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.lab.machines.build import packages
+from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.observe.tasks import TaskReader
 
 OLD, NEW = "26.1.5", "28.5.2"
@@ -484,3 +487,24 @@ def test_traffic_that_never_succeeds_is_a_usage_error(upgrade, capsys):
     FakeTraffic(upgrade.project).status = 7
     assert upgrade.run(data=DATA | {"traffic": [{"run": "visit"}]}) == [2]
     assert "never succeeds" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("failing_seconds", [0, 20])
+def test_temporary_discovery_failure_is_part_of_the_steps_impact(upgrade, capsys, failing_seconds):
+    first_tests = []
+
+    def find_dns_problems(*_):
+        first_tests.append(time.time())
+        return "manager1 cannot see manager1" if time.time() < first_tests[0] + failing_seconds else ""
+
+    upgrade.when(
+        FIRST_STEP, lambda: upgrade.project.patch.setattr(ProbeService, "find_dns_problems", find_dns_problems)
+    )
+    assert upgrade.run() == [0]
+    (step,) = upgrade.report["steps"]
+    assert (step["discovery_recovery_seconds"] or 0) >= failing_seconds
+    assert (f"Time  manager1 to {NEW}: service discovery failed" in capsys.readouterr().out) is bool(failing_seconds)
+    for file in ("upgrade.md", "upgrade.html"):
+        assert ("service discovery failed" in Path("reports", file).read_text(encoding="utf-8")) is bool(
+            failing_seconds
+        )

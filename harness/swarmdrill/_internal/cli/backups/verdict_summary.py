@@ -25,6 +25,6 @@ def publish_verification(
     heading: Message | None = None,
     missing: Sequence[MissingProof] = (),
 ) -> None:
-    line = qualify_headline(heading or _HEADINGS[verdict], missing)
+    line = qualify_headline(heading or _HEADINGS[verdict], missing, has_failed=verdict is BackupVerdict.FAILED)
     details = "\n".join(map(localized, terminal_lines))
     command_result.publish(command_result.CommandResult(line, details=details, answers=[Answer("", [*rows])]))

@@ -83,8 +83,9 @@ def check_workload(
     checks: Sequence[Check] = WORKLOAD_CHECKS,
     *,
     after_failure: bool = False,
+    times: RecoveryTimes | None = None,
 ) -> dict[str, str]:
-    """Wait until the workload runs as in the baseline. Return the failures by reason id.
+    """Wait until the workload runs as in the baseline, and note its progress in `times`. Return the failures by id.
 
     Each wait adds a checkpoint (its last observation) to the journal. With `after_failure`, the wait stops early
     instead of waiting again for the failures that the previous checkpoint has already reported.
@@ -94,7 +95,10 @@ def check_workload(
     earlier_failure_keys = {each.key for each in checkpoints[-1].assess().failures} if after_failure else set()
     baseline = Baseline(deployment.baseline, data=context.data_tracker.baseline)
     observer = create_observer(deployment, since)
-    checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=earlier_failure_keys)
+    record_times = partial(times.record, baseline) if times else lambda _: None
+    checkpoint = check_recovery(
+        context, stage, observer, baseline, checks, on_observation=record_times, reported_keys=earlier_failure_keys
+    )
     if earlier_failure_keys and not checkpoint.assess().failures:
         # After an early stop, `assess` omits failures that might still have recovered. Don't pass only for that reason.
         checkpoint = replace(checkpoint, stopped_early=False)

@@ -48,7 +48,7 @@ _OUTAGES = {"not-back", *SERVICE_CAUSES}
 _DECISION_BY_VERDICT = {DrillVerdict.RESTORES: Decision.GO, DrillVerdict.UNKNOWN: Decision.UNKNOWN}
 NEVER_COVERED = (
     message("outages of services without an HTTP probe"),
-    message("the loss of a volume (only a warning, unless a drill file lists it under data)"),
+    message("the loss of a volume that no drill file lists under data (only a warning)"),
     message("timing on your own hardware (all times are from the lab)"),
 )
 _EARLIER_ROLLBACKS = message("rollback from earlier steps (--depth=full)")
@@ -258,6 +258,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         missing_images=notes.missing_images,
         missing_proof=list(notes.missing_proof),
         tasks=notes.tasks,
+        stopped_step=results.stop.step_title if results.stop else "",
         warnings=[*_find_moves_from_data(results), *dict.fromkeys(_find_rollback_warnings(results))],
     )
 

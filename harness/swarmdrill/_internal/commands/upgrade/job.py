@@ -73,14 +73,21 @@ class Stop:
     cause: StopCause
     reasons: Sequence[Message]
     advice: Message = NO_MESSAGE  # if it is more specific than that for the cause
+    step_title: Message = NO_MESSAGE  # empty if no upgrade step had begun
 
 
 class UpgradeStopped(SwarmdrillError, AssertionError):
     """The procedure has failed, so the rehearsal ends."""
 
-    def __init__(self, cause: StopCause, reasons: Sequence[Message], advice: Message = NO_MESSAGE) -> None:
+    def __init__(
+        self,
+        cause: StopCause,
+        reasons: Sequence[Message],
+        advice: Message = NO_MESSAGE,
+        step_title: Message = NO_MESSAGE,
+    ) -> None:
         super().__init__(join_messages(reasons))
-        self.stop = Stop(cause, reasons, advice)
+        self.stop = Stop(cause, reasons, advice, step_title)
 
 
 @dataclass(frozen=True)

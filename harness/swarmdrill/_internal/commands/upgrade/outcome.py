@@ -100,6 +100,7 @@ class UpgradeStep:
         led: whether the step included the leader.
         failures: the checks that failed after the step, by reason id.
         rebooted: whether the nodes were rebooted after the installation.
+        discovery_recovery_seconds: time until service discovery worked again; None unless it failed and recovered.
     """
 
     machines: Sequence[str]
@@ -120,6 +121,7 @@ class UpgradeStep:
     led: bool = False
     failures: dict[str, Text] = Field(default_factory=dict)
     rebooted: bool = False
+    discovery_recovery_seconds: float | None = None
 
     @property
     def tested_mixed_versions(self) -> bool:
@@ -290,6 +292,8 @@ class UpgradeOutcome:
     """The listed data that is not proven to be back after a rollback."""
     tasks: TaskComparison | None = None
     """How the upgrade changed the services' tasks. It does not affect the verdict."""
+    stopped_step: Text = ""
+    """The step in which the rehearsal stopped. It follows the last of `steps`, and has no measurements."""
 
     @property
     def point_of_no_return(self) -> int | None:

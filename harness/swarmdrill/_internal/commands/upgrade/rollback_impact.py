@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from swarmdrill._internal.base.messages import Message, as_message, message
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.commands.upgrade import load
 from swarmdrill._internal.judge.coverage import build_coverage_table
@@ -17,10 +17,9 @@ def describe_outages(
 ) -> Iterator[Message]:
     """Yield the outages between two Unix times. `times` has the progress of the recovery, if it was reached."""
     monitor = deployment.context.monitor
-    ended_at = {each.what: each.ended for each in times.spans} if times else {}
-    if moment := ended_at.get(as_message(Milestone.SERVICES_RUN)):
+    if times and (moment := times.ended_at(Milestone.SERVICES_RUN)):
         yield message("all services ran after {seconds:.0f} s", seconds=moment - since)
-    if moment := ended_at.get(as_message(Milestone.DISCOVERY_WORKS)):  # recorded only if it was seen failing
+    if times and (moment := times.ended_at(Milestone.DISCOVERY_WORKS)):
         yield message("service discovery failed, and worked again after {seconds:.0f} s", seconds=moment - since)
     requests = load.summarize_requests(monitor, deployment.required_responses, since, until)
     if requests.sent:

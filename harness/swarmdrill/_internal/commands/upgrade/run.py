@@ -9,6 +9,7 @@ from functools import partial
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quoted, summarize_error
+from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.commands.upgrade import comparison, load, mixed_versions, task_changes
 from swarmdrill._internal.commands.upgrade.attribution import OverloadGuard, require_upgrade_at_fault
 from swarmdrill._internal.commands.upgrade.built_in import read_built_in_drill
@@ -59,6 +60,7 @@ from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_f
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.monitoring.monitor import REQUEST_TIMEOUT_SECONDS
 from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
+from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.pipeline.request.disaster_traits import restores_state
 from swarmdrill._internal.pipeline.restore import RestorePoint
 from swarmdrill._internal.pipeline.share_checks import describe_storage
@@ -311,6 +313,7 @@ def _run_step(
     cluster, monitor = installer.cluster, installer.context.monitor
     names = [machine.name for machine in machines]
     began = time.time()
+    times = RecoveryTimes(began)
     placements = comparison.read_placements(cluster)
     includes_leader = current_leader(cluster) in (*names, "")  # "" is an unknown leader, which may be any of them
     calls: Sequence[Call] = ()  # the management commands that were tried after the change
@@ -331,13 +334,15 @@ def _run_step(
             calls = _test_mixed_versions(installer, engine) if move.tests_mixed_versions else ()
             known_docker_bugs = [quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)]
             results.notes.docker_failures += known_docker_bugs
-            failures = comparison.check_workload(deployment, stage, began, after_failure=_has_last_step_failed(results))
+            after_failure = _has_last_step_failed(results)
+            failures = comparison.check_workload(deployment, stage, began, after_failure=after_failure, times=times)
             if move.pause_seconds:
                 with trace.step("pause for {seconds} s", seconds=move.pause_seconds):
                     time.sleep(move.pause_seconds)
             check_moves()
     ended = time.time()
     new_placements = comparison.read_placements(cluster)
+    discovery_at = None if Cause.DISCOVERY_SPLIT in failures else times.ended_at(Milestone.DISCOVERY_WORKS)
     return UpgradeStep(
         machines=names,
         version=engine,
@@ -355,6 +360,7 @@ def _run_step(
         led=includes_leader,  # whether one of the machines led the swarm
         failures=failures,
         rebooted=section.reboot,
+        discovery_recovery_seconds=None if discovery_at is None else round(discovery_at - began, 1),
     )
 
 
@@ -366,7 +372,7 @@ def _upgrading(machines: Sequence[Machine], engine: str, title: Message) -> Iter
             yield
         except UpgradeStopped as stopped:
             reasons = [message("{who}: {problem}", who=title, problem=each) for each in stopped.stop.reasons]
-            raise UpgradeStopped(stopped.stop.cause, reasons, stopped.stop.advice) from None
+            raise UpgradeStopped(stopped.stop.cause, reasons, stopped.stop.advice, title) from None
 
 
 def _has_last_step_failed(results: UpgradeResults) -> bool:

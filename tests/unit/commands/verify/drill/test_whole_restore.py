@@ -224,6 +224,14 @@ def test_only_a_query_with_a_limit_proves_data_that_was_imported_late(verify, li
     assert ("instead of the backup" in verify.unknown_causes) is bool(status)
 
 
+@pytest.mark.parametrize(("last_steps", "status"), [([], 3), ([{"run": "docker service rm app_web"}], 1)])
+def test_unproven_data_is_not_in_the_headline_of_a_failure(verify, capsys, last_steps, status):
+    assert verify.run(version=2, restore=[*LATE_RESTORE, *last_steps], data=FILES_ONLY)[0] == status
+    output = capsys.readouterr().out
+    assert "app_data is not proven" in output
+    assert ("(data not proven: app_data" in output) is (status == 3)
+
+
 def test_query_that_fails_after_printing_enough_fails(verify):
     query = {"service": "db", "exec": "cat /data/users /data/orders", "min": 100}
     assert verify.run(data={"queries": [query]}) == [1, "query-mismatch"]

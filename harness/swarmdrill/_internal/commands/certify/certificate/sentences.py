@@ -18,6 +18,7 @@ VERDICT_LABELS = {
     DrillVerdict.DOES_NOT: message("✗ does not restore"),
     DrillVerdict.UNKNOWN: message("? unknown"),
 }
+_FAILURES = (DrillVerdict.WITH_LOSSES, DrillVerdict.DOES_NOT)
 _NOTABLE_STEP_SECONDS = 2
 _NOTABLE_DELAY_SECONDS = 5  # Docker's default restart delay; an unprobed task is often that much later
 _NOTABLE_DISRUPTION_SECONDS = 10  # a healthy swarm can take a few seconds to start the task that tests scheduling
@@ -25,7 +26,8 @@ _NOTABLE_DISRUPTION_SECONDS = 10  # a healthy swarm can take a few seconds to st
 
 def qualify_verdict(verdict: str, certificate: Certificate) -> str:
     """Return a verdict's text, followed by whatever is not proven, and by the certificate's `gaps`."""
-    return qualify_headline(verdict, certificate.missing_proof, certificate.gaps, certificate.unproven)
+    missing, has_failed = certificate.missing_proof, certificate.verdict in _FAILURES
+    return qualify_headline(verdict, missing, certificate.gaps, certificate.unproven, has_failed=has_failed)
 
 
 def trial_summary(result: DisasterResult) -> Iterator[Message]:

@@ -319,6 +319,8 @@ def _check_replicas(facts: SwarmFacts) -> Check:
         "volume or bind mount, back up the data and pin the service to its current node first: on another"
         " node it starts without that data. Add replicas only to stateless services."
     )
+    if all(constraints(each) and facts.is_pinned(each) for each in facts.services if each["Spec"]["Name"] in names):
+        advice = message("Add replicas only to stateless services.")  # `_check_pinned_services` advises on downtime
     return Check("replicas", CheckResult.WARNING, message("only one replica: {names:,}", names=names), advice)
 
 

@@ -80,6 +80,15 @@ def _describe_costs(outcome: UpgradeOutcome) -> Iterator[Message]:
         yield message("{each:;}", each=[count, outage])
     if unmanaged := max((step.unmanaged for step in outcome.steps), default=0):
         yield message("longest management outage: {seconds:.1f} s", seconds=unmanaged)
+    if outcome.steps:
+        slowest = max(outcome.steps, key=lambda step: step.discovery_recovery_seconds or 0)
+        for text in describe_discovery_recovery(slowest):
+            yield message("{what}: {why}", what=step_title(slowest), why=text)
+
+
+def describe_discovery_recovery(step: UpgradeStep) -> Iterator[Message]:
+    if (seconds := step.discovery_recovery_seconds) is not None:
+        yield message("service discovery failed, and worked again after {seconds:.0f} s", seconds=seconds)
 
 
 def _describe_rollback_costs(outcome: UpgradeOutcome) -> Iterator[Message]:

@@ -21,6 +21,7 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
 from swarmdrill._internal.commands.upgrade.report.answer import (
     ROLLBACK_METHOD_LABELS,
     build_answer,
+    describe_discovery_recovery,
     describe_recovery,
     describe_store,
     qualifies_decision,
@@ -75,6 +76,8 @@ def write_report(outcome: UpgradeOutcome, directory: Path, signing_key: Path) ->
         "rollbacks": ROLLBACK_METHOD_LABELS,
         "who": step_title,
         "rollback_impact": _describe_rollback_impact,
+        "stopped_step": [*_describe_stopped_step(outcome)],
+        "discovery_recovery": describe_discovery_recovery,
         "answer": build_answer(outcome),
         "task_comparison": [*summarize_task_comparison(outcome.tasks)],
         "no_return": rollback_summary(outcome),
@@ -92,9 +95,10 @@ def write_report(outcome: UpgradeOutcome, directory: Path, signing_key: Path) ->
 
 
 def verdict_line(outcome: UpgradeOutcome) -> str:
+    label = DECISION_LABELS[outcome.verdict]
     if outcome.verdict is Decision.GO and outcome.assumptions:
-        return qualify_headline(message("✓ GO, with assumptions"), outcome.missing_proof)
-    return qualify_headline(DECISION_LABELS[outcome.verdict], outcome.missing_proof)
+        label = message("✓ GO, with assumptions")
+    return qualify_headline(label, outcome.missing_proof, has_failed=outcome.verdict is Decision.NO_GO)
 
 
 def describe_step_impact(step: UpgradeStep) -> str:
@@ -116,7 +120,7 @@ def describe_step_impact(step: UpgradeStep) -> str:
         parts.append(message("service outage {longest:.1f} s", longest=step.requests.longest_outage_seconds))
     if step.moved:  # task counts by service
         parts.append(message("tasks moved: {services:,}", services=[*step.moved]))
-    return message("{each:,}", each=parts)
+    return message("{each:;}", each=[message("{each:,}", each=parts), *describe_discovery_recovery(step)])
 
 
 def format_check(check: StoredCheck) -> str:
@@ -130,6 +134,13 @@ def _step_lines(outcome: UpgradeOutcome) -> Iterator[str]:
         mark = "✗" if step.findings else "✓"
         title, impact = step_title(step), describe_step_impact(step)
         yield message("{mark} step {number}, {who}: {costs}", mark=mark, number=number, who=title, costs=impact)
+    yield from _describe_stopped_step(outcome)
+
+
+def _describe_stopped_step(outcome: UpgradeOutcome) -> Iterator[Message]:
+    if title := outcome.stopped_step:
+        number, impact = len(outcome.steps) + 1, message("the rehearsal stopped here, so the impact was not measured")
+        yield message("{mark} step {number}, {who}: {costs}", mark="✗", number=number, who=title, costs=impact)
 
 
 def _mixed_version_lines(outcome: UpgradeOutcome) -> Iterator[str]:
@@ -250,7 +261,7 @@ def _markdown_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     sections = {
         message("Preflight checks"): map(format_check, outcome.checks),
         message("Impact of each step"): impact or [message("No step was completed.")],
-        message("Management commands while versions are mixed"): _mixed_version_lines(outcome),
+        message("Management commands between the steps"): _mixed_version_lines(outcome),
         message("After the upgrade"): _comparison_lines(outcome),
         message("Rollback"): [*_rollback_lines(outcome), *filter(None, [rollback_summary(outcome)])],
         message("Interrupted upgrades"): _interruption_lines(outcome),

@@ -131,7 +131,8 @@ def format_result(result: DrillVerification, reports_dir: Path, style: Style = P
         BackupVerdict.FAILED: message("✗ {name}: the backup failed the restore test", name=result.name),
         BackupVerdict.UNKNOWN: message("? {name}: it is unknown whether the backup is good", name=result.name),
     }[result.verdict]
-    return Answer(qualify_headline(headline, result.missing_proof), [*answer_rows(result, reports_dir)]).format(style)
+    qualified = qualify_headline(headline, result.missing_proof, has_failed=result.verdict is BackupVerdict.FAILED)
+    return Answer(qualified, [*answer_rows(result, reports_dir)]).format(style)
 
 
 def answer_rows(result: DrillVerification, reports_dir: Path) -> Iterator[Row]:
