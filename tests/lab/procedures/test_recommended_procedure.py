@@ -106,9 +106,10 @@ KEEP_ROLLBACK_VERSIONS = r"""
 #
 # The deadline:
 # 1. Copy the scripts to `hasty`, and lower that copy's downtime limit from 15 min to 40 s.
+#    Make that copy see moby#34864 once on manager2: no overlay networks after the unlock.
 # 2. Start its backup, and kill it once Docker has stopped.
 # 3. Wait until `docker node ls` works: when the limit expires, Docker must be started and unlocked without the backup.
-#    The nodes must also become active again.
+#    The nodes must also become active again, manager2 must be restarted, and every manager must have its networks.
 #
 # `backup.sh --resume`, which returns each task to the node that the killed backup recorded in the file `$plan`:
 # 4. Give the tasks 20 s to start. `shards` then prints "TASK NODE" for both replicas of `shard`.
@@ -117,17 +118,24 @@ KEEP_ROLLBACK_VERSIONS = r"""
 # 6. Resume. The replicas must now run where the changed plan says.
 RECOVER_FROM_KILLED_BACKUP = """
         cp -r . /opt/swarm/hasty; sed -i s/=15min/=40s/ ../hasty/backup.conf
+        sed -i '/^await_gossip() {$/a [[ $HOSTNAME != manager2 ]] || ! mkdir /run/planted || return 1' ../hasty/node.sh
         setsid ../hasty/backup.sh & backup=$!
         until [ "$(ssh manager1 systemctl is-active docker)" = inactive ]; do kill -0 $backup; sleep 1; done
         kill -KILL -- -$backup
         until ssh manager1 docker node ls 2> /dev/null; do sleep 3; done
         while ssh manager1 docker node ls | grep Pause; do sleep 3; done
+        for node in manager{1,2,3}; do
+            while ssh $node systemctl is-active --quiet swarm-backup-deadline; do sleep 3; done
+            ssh $node "grep -qsE ':1F0A 0+:0000 0A ' /proc/net/tcp{,6}"
+        done
+        ssh manager2 journalctl -u swarm-backup-deadline | grep 'its Docker is restarted'
         plan=/var/lib/swarm-backup/pending/tasks
         shards() {
             ssh manager1 "docker service ps app_shard -f desired-state=running --format '{{.Name}} {{.Node}}'" | sort
         }
         sleep 20
         swapped=$(shards | sed 's/shard.1/shard.X/; s/shard.2/shard.1/; s/shard.X/shard.2/' | sort)
+        echo "$swapped"; [ "$(wc -w <<< "$swapped")" = 4 ]
         sed -i /shard/d $plan; sed 's/$/ any 0/' <<< "$swapped" >> $plan
         ./backup.sh --resume
         [ "$(shards)" = "$swapped" ]

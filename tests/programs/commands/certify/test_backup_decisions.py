@@ -34,8 +34,7 @@ ssh() {
     'api /containers'*)
         if [[ $1 == "$(cat host 2> /dev/null || echo w)" && ! -e down ]]; then cat containers; else echo '[]'; fi ;;
     'api /volumes '*) cat volumes 2> /dev/null || echo '{}' ;;
-    api*) echo '{"ID": "s1", "UnlockKey": "'"$(cat key 2> /dev/null)"'", "DockerRootDir": "/d"}' ;;
-    await_gossip*) (($(grep -c restart_docker calls) >= $(cat restarts-needed 2> /dev/null || echo 0))) ;;
+    api*) echo '{"ID": "s1", "UnlockKey": "", "DockerRootDir": "/d"}' ;;
     stop_docker*) [[ ! -e stays-down ]] || touch down; [[ ! -e moves ]] || echo m > host ;;
     'docker kill'*) rm host ;;
     list_killed* | list_auto_removed* | list_shares* | packed_bytes*) cat "${call%% *}" 2> /dev/null || true ;;
@@ -118,22 +117,12 @@ def test_tasks_stop_on_paused_nodes_before_docker_and_managers_start_first(swarm
     swarm.service["UpdateStatus"] = {"State": "completed"}
     users_files = [swarm.write(f"work/{name}", "mine") for name in ("spool/mail", "pending.new/mail", "lock")]
     assert swarm.run("backup") == 0, swarm.output
-    steps = [r"begin_stop 120s\ 15min", "active pause", "stop_tasks", "stop_docker", "m start_docker", "m await_gossip"]
-    steps += ["w start_docker", "pause active", "start_units", "cancel_deadline", "restic backup", "--prune"]
+    steps = [r"begin_stop 120s\ 15min", "active pause", "stop_tasks", "stop_docker", "m start_docker"]
+    steps += ["m await_overlay", "w start_docker", "pause active", "start_units", "cancel_deadline"]
+    steps += ["restic backup", "--prune"]
     assert sorted(steps, key=swarm.calls.index) == steps
     assert "/update" not in swarm.calls
     assert {each.read_text() for each in users_files} == {"mine"}
-
-
-@pytest.mark.parametrize(
-    ("key", "needed", "restarts"), [("SWMKEY-1-a", 0, 0), ("SWMKEY-1-a", 1, 1), ("SWMKEY-1-a", 9, 2), ("", 9, 0)]
-)
-def test_an_unlocked_manager_without_overlay_networks_is_restarted_at_most_twice(swarm, key, needed, restarts):
-    swarm.write("key", key)
-    swarm.write("restarts-needed", str(needed))
-    assert swarm.run("backup") == 0, swarm.output
-    assert swarm.calls.partition("w start_docker")[0].count("m restart_docker") == restarts
-    assert swarm.output.count("its Docker is restarted") == restarts
 
 
 @pytest.mark.parametrize(

@@ -309,3 +309,54 @@ def test_a_run_that_ends_early_restarts_and_unpins_its_services(tmp_path, ending
     unpinning = "[null,{}]"  # the label is removed
     assert (tmp_path / "updates").read_text().split() == [forced_restart, unpinning]
     assert not (tmp_path / "pending").exists()
+
+
+# The manager has overlay networks after $needed restarts. It runs one container and one unit that stop with Docker.
+LOCKED_MANAGER = """
+    sleep() { :; }
+    systemctl() { echo "systemctl $*" >> calls; }
+    xargs() { :; }
+    docker() {
+        case $* in
+        info*) echo locked ;;
+        'swarm unlock') echo "unlock $(cat)" >> calls ;;
+        'node ls'*) $has_leader && echo Ready ;;
+        esac
+    }
+    await_gossip() { (($(grep -c 'systemctl stop' calls) >= needed)); }
+    list_standalone() { echo container; }
+    list_dependent_units() { echo unit; }
+    change_availability() { echo activate >> calls; }
+    start_units() { :; }
+    start_standalone() { :; }
+"""
+
+
+@pytest.mark.parametrize("call", ["await_overlay < run/unlock-key", "at_deadline"])
+@pytest.mark.parametrize(
+    ("key", "has_leader", "needed", "restarts"),
+    [
+        ("SWMKEY-1-a", "true", 0, 0),
+        ("SWMKEY-1-a", "true", 1, 1),
+        ("SWMKEY-1-a", "true", 9, 2),
+        ("SWMKEY-1-a", "false", 9, 0),
+        ("", "true", 9, 0),
+    ],
+)
+def test_unlocked_manager_without_overlay_networks_is_restarted(tmp_path, call, key, has_leader, needed, restarts):
+    run_dir = tmp_path / "run"
+    run_dir.mkdir()
+    (run_dir / "unlock-key").write_text(f"{key}\n")
+    (tmp_path / "calls").touch()
+    settings = f"cd {shlex.quote(str(tmp_path))}; has_leader={has_leader} needed={needed}"
+    process = run_node_function(tmp_path, "eval", f"{settings}\n{LOCKED_MANAGER}\n{call}")
+    calls = (tmp_path / "calls").read_text()
+    after_stops = calls.split("systemctl stop")[1:]
+    assert len(after_stops) == process.stderr.count(b"its Docker is restarted") == restarts
+    assert all(f"unlock {key}" in each for each in after_stops)
+    assert (run_dir / "units").exists() == (run_dir / "standalone").exists() == bool(restarts)
+    if call == "at_deadline":
+        assert calls.endswith("activate\n")
+        assert not (run_dir / "unlock-key").exists()
+    else:
+        assert (process.returncode == 0) is (restarts == needed)

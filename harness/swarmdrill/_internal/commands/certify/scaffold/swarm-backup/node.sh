@@ -127,11 +127,12 @@ at_deadline() {
     (start_docker < "$RUN_DIR/unlock-key")
     # Only managers are sent the key, which is an empty line without autolock.
     if [[ -s $RUN_DIR/unlock-key ]]; then
-        rm "$RUN_DIR/unlock-key"
         for _ in {1..30}; do
             sleep 2
             [[ $(docker node ls --format '{{.Status}}' | sort -u) != Ready ]] || break
         done
+        (await_overlay < "$RUN_DIR/unlock-key") || true
+        rm -f "$RUN_DIR/unlock-key"
         until (change_availability pause active <<< "$*"); do sleep 5; done
     fi
     (start_units) || true
@@ -190,13 +191,15 @@ stop_docker() {
     # A task that was assigned before the pause may have started since.
     if (($#)); then (stop_tasks) || true; else (stop_tasks); fi
     lock_for_stop
-    if systemctl is-active --quiet docker; then
-        list_standalone >> "$RUN_DIR/standalone"
-        list_dependent_units >> "$RUN_DIR/units"
-    fi
+    if systemctl is-active --quiet docker; then record_dependents; fi
     systemctl stop docker.socket docker
     for _ in {1..30}; do is_stopped && return; sleep 1; done
     fail "Docker or one of its containers is still running."
+}
+
+record_dependents() {
+    list_standalone >> "$RUN_DIR/standalone"
+    list_dependent_units >> "$RUN_DIR/units"
 }
 
 is_stopped() {
@@ -208,6 +211,10 @@ is_stopped() {
 start_docker() {
     lock
     rm -f "$RUN_DIR/stopped"
+    start_and_unlock
+}
+
+start_and_unlock() {
     systemctl reset-failed docker.socket docker 2> /dev/null || true
     systemctl start docker.socket docker
     if [[ $(docker info --format '{{.Swarm.LocalNodeState}}') == locked ]]; then docker swarm unlock; fi
@@ -215,9 +222,22 @@ start_docker() {
     [[ ! -s $RUN_DIR/units ]] || xargs -d '\n' systemctl start --no-block -- < "$RUN_DIR/units" || true
 }
 
-# Like start_docker. Without a leader, a restart would not help.
-restart_docker() {
-    docker node ls > /dev/null && systemctl stop docker.socket docker && start_docker
+# Wait for a manager's overlay networks. After an unlock, it may need a restart to get them (moby#34864).
+# Reads the unlock key.
+await_overlay() {
+    local key
+    key=$(cat)
+    lock
+    for _ in 1 2; do
+        await_gossip && return
+        # Without a leader, a restart would not help.
+        [[ $key == *SWMKEY* ]] && docker node ls > /dev/null || return 1
+        echo "$HOSTNAME has no overlay networks after its unlock, so its Docker is restarted." >&2
+        record_dependents
+        systemctl stop docker.socket docker || true
+        start_and_unlock <<< "$key"
+    done
+    await_gossip
 }
 
 # Wait until Docker listens for the other nodes' overlay networks, on port 7946 (0x1F0A).

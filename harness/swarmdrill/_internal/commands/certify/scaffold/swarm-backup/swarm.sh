@@ -170,19 +170,8 @@ restart_tasks() {
 
 # A worker that starts before the managers listen is cut off from the overlay networks until it retries, after 60 s.
 start_manager() { ! grep -Fxq "$1" "$pending/managers" || with_unlock_key "$1" start_docker; }
+await_manager() { ! grep -Fxq "$1" "$pending/managers" || with_unlock_key "$1" await_overlay; }
 start_worker() { grep -Fxq "$1" "$pending/managers" || on "$1" start_docker; }
-
-# After an unlock, a manager may never listen, and then runs no task on an overlay network (moby#34864).
-await_manager() {
-    grep -Fxq "$1" "$pending/managers" || return 0
-    for _ in 1 2; do
-        on "$1" await_gossip && return
-        grep -q SWMKEY "$pending/unlock-key" || return 1
-        say "$1 has no overlay networks after its unlock, so its Docker is restarted."
-        with_unlock_key "$1" restart_docker || return 1
-    done
-    on "$1" await_gossip
-}
 
 # Start Docker everywhere, and bring back the services. `pending` stays unless every node came back.
 resume() {
