@@ -1,4 +1,5 @@
 # Complete dumps are loaded while the applications run. Each reaches its server in another way.
+# The restore saves them, because these servers are killed when they stop.
 version: 2
 name: a good restore under running applications
 stack: compose.yaml
@@ -24,5 +25,5 @@ restore:
       sleep 15
   - run: |
       set -e
-      for s in tcp unix inside; do sed 's/.*/set & seed/' /srv/backup/$s | docker exec -i $(docker ps -qf name=app_$s) sh -c 'redis-cli --pipe; sleep 3'; done
+      for s in tcp unix inside; do sed 's/.*/set & seed/' /srv/backup/$s | docker exec -i $(docker ps -qf name=app_$s) sh -c 'redis-cli --pipe; redis-cli save; sleep 3'; done
 disasters: [volumes-lost]
