@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmdrill._internal.commands.certify.certificate.sentences import describe_backup_outages
-from swarmdrill._internal.judge.checks import check_discovery, check_services
+from swarmdrill._internal.judge.checks import check_discovery, check_services, check_usable
 from swarmdrill._internal.judge.observation import Baseline, Observation, Service, TaskRun
 from swarmdrill._internal.pipeline.disruptions import DisruptionTimer
 from swarmdrill._internal.pipeline.outcome import Costs, Disruption, Outage
@@ -20,6 +20,14 @@ def test_timer_keeps_the_last_failure_after_the_swarm_has_healed():
         timer.record(Observation({}, discovery=discovery))
     assert timer.disruption == Disruption(timer.disruption.seconds, f"Service discovery fails: {SPLIT}")
     assert timer.disruption.seconds >= 60
+
+
+@pytest.mark.parametrize(("watched_seconds", "is_disrupted"), [(1, False), (20, True)])
+def test_download_before_the_scheduling_test_is_no_disruption(watched_seconds, is_disrupted):
+    now = time.time()
+    timer = DisruptionTimer(Baseline(Observation({})), [check_usable], now - 60, watched_since=now - watched_seconds)
+    timer.record(Observation({}, leader="manager1", scheduling="manager1: the task has not started"))
+    assert (timer.disruption is not None) is is_disrupted
 
 
 def test_task_that_is_only_young_is_no_disruption():

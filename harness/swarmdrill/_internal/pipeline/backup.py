@@ -123,7 +123,7 @@ def _check_swarm(deployment: Deployment, backup_number: int, started_at: float, 
     stable_seconds = max(stable_for, _STABLE_SECONDS)
     baseline = Baseline(deployment.baseline, context.requires_same_ids, stable_seconds=stable_seconds, data=data)
     observer = create_observer(deployment, started_at)
-    timer = DisruptionTimer(baseline, checks, context.journal.backups[-1].ended_at)
+    timer = DisruptionTimer(baseline, checks, context.journal.backups[-1].ended_at, watched_since=time.time())
     checkpoint = check_recovery(
         context, stage, observer, baseline, checks, seconds=RECOVERY_SECONDS + stable_for, on_observation=timer.record
     )
