@@ -40,6 +40,7 @@ from swarmdrill._internal.pytestplugin.record.secrets import redact_report, reda
 from swarmdrill._internal.pytestplugin.run_file import RunFile
 from swarmdrill._internal.pytestplugin.session import is_xdist_controller, worker_id, worker_input_of
 from swarmdrill._internal.pytestplugin.xdist.hooks import collected_name, selected_labels
+from swarmdrill._internal.pytestplugin.xdist.whole_lines import WholeLines
 from swarmdrill._internal.reports import owned_files, summary
 from swarmdrill._internal.reports.allure import conclusions as allure_conclusions, page as allure_page, session
 from swarmdrill._internal.reports.allure.interrupted import write_placeholder_result
@@ -98,6 +99,8 @@ class Reporting:
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None:
             reporter.showfspath = False  # pytest's own file names would break into the progress lines
+        if self._is_controller and self._config.option.verbose > 0:
+            self._config.pluginmanager.register(WholeLines(self._config), "swarmdrill-whole-lines")
         if presenter := self._config.pluginmanager.get_plugin(REPORTER_PLUGIN):  # a command's own live output
             self._subscribe(presenter)
             return
@@ -247,10 +250,6 @@ class Reporting:
             return
         if not self._is_controller:
             reporter.write_line(f"\n{nodeid}")
-        else:
-            # With -v pytest leaves the node id on an open line, into which a worker would write.
-            reporter.ensure_newline()
-            reporter.flush()
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: object, error: object) -> None:
