@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
-from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message
 from swarmdrill._internal.base.waiting import try_wait
 from swarmdrill._internal.host.tools import parse_version
 from swarmdrill._internal.lab.machines import registry, vagrant
@@ -17,6 +17,7 @@ from swarmdrill._internal.lab.swarm.boot import require_version
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, short_error
+from swarmdrill._internal.observe import heartbeat_race
 from swarmdrill._internal.observe.leadership import LeaderWatch
 
 # Covers stopping the leader (up to 11 s) and two SwarmKit election timeouts (10 to 20 s each), in case of a split vote.
@@ -101,12 +102,16 @@ class ManagerUpgrade:
     seconds: float  # from its stop until all managers were ready
     leaderless_seconds: float | None  # None if there was no election
     problem: Message  # the unmet condition; empty if the manager rejoined
+    workarounds: tuple[Message, ...] = ()  # for Docker bugs that any restart can meet
 
     def is_stuck(self, max_leaderless_seconds: float) -> bool:
         """Return whether the manager did not rejoin, or the others had no leader for too long."""
         return bool(self.problem) or (self.leaderless_seconds or 0.0) > max_leaderless_seconds
 
     def describe(self) -> Message:
+        return join_messages([self._describe_return(), *self.workarounds])
+
+    def _describe_return(self) -> Message:
         election = message("no election")
         if self.leaderless_seconds is not None:
             election = message("new leader after {seconds:.1f} s", seconds=self.leaderless_seconds)
@@ -133,16 +138,22 @@ def upgrade_manager(cluster: Cluster, machine: Machine, version: str) -> Manager
     others = [manager for manager in cluster.managers if manager != machine]
     leader_watch = LeaderWatch.start(others)
     started = time.monotonic()
+    workarounds: list[Message] = []
+
+    def restart(each: Machine) -> None:
+        workarounds.append(heartbeat_race.describe_workaround(each))
+        each.stop_docker()
+        each.start_docker()
 
     def switch_and_rejoin() -> Message:
         change_engine(cluster, [machine], version)
         wait_for_listed_version(cluster, machine, version)
-        cluster.wait_ready()
+        heartbeat_race.wait_ready_with_workaround(cluster, restart)
         return NO_MESSAGE
 
     _, problem = try_wait(switch_and_rejoin)  # NO_MESSAGE, or the condition that was not met
     seconds = time.monotonic() - started
-    return ManagerUpgrade(machine.name, seconds, leader_watch.leaderless_seconds(), problem)
+    return ManagerUpgrade(machine.name, seconds, leader_watch.leaderless_seconds(), problem, tuple(workarounds))
 
 
 def max_leaderless_seconds(cluster: Cluster) -> float:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge.attribution import DockerFailure
+from swarmdrill._internal.judge.attribution import TIMEOUT_CAUSES, DockerFailure
 from swarmdrill._internal.judge.checks import MISNAMED_NODE_BUG
 from swarmdrill._internal.judge.engine_log import STARTUP_LINE, log_timestamp
 from swarmdrill._internal.judge.reasons import Cause, Reason
@@ -16,6 +16,7 @@ from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.stuck_networks import STALE_INTERFACE_ERROR, SWARM_INACTIVE_ERROR
+from swarmdrill._internal.observe import heartbeat_race
 from swarmdrill._internal.pipeline.execution.steps import StepRun
 
 # The error if the leader changes during a request: docs/docker-behaviour.md, "Writing scripts".
@@ -27,6 +28,8 @@ _NETWORK_CAUSES = frozenset({Cause.NOT_SERVING, Cause.SERVICE_DEGRADED, Cause.DI
 # The failures that follow when a restore stops at a refused command, and so skips its later steps.
 _LOSS_CAUSES = {Cause.NODES_LOST, Cause.OBJECTS_LOST, Cause.DATA_EMPTY, Cause.DATA_MISSING, Cause.QUERY_MISMATCH}
 _ABORTED_RESTORE_CAUSES = _NETWORK_CAUSES | _LOSS_CAUSES | {Cause.STEP_FAILED}
+# The failures that follow when a node is listed as down: it loses its tasks, and a step may wait for it in vain.
+_DOWN_NODE_CAUSES = (TIMEOUT_CAUSES - {Cause.NO_LEADER, Cause.MANAGERS_DISAGREE}) | {Cause.STEP_FAILED}
 
 
 @dataclass(frozen=True)
@@ -101,6 +104,17 @@ def find_bugs_in_nodes(reasons: Sequence[Reason]) -> Iterator[DockerFailure]:
     failures = [each for each in reasons if each.cause is Cause.NODES_LOST]
     if all(MISNAMED_NODE_BUG in each.text for each in failures):
         yield from (DockerFailure(each.text, frozenset({Cause.NODES_LOST})) for each in failures)
+
+
+def find_heartbeat_races(cluster: Cluster, reasons: Sequence[Reason]) -> Iterator[DockerFailure]:
+    """Find nodes that are falsely listed as down. They explain nothing if another node has failed too."""
+    causes = {each.cause for each in reasons}
+    if Cause.NO_LEADER in causes or not causes & _DOWN_NODE_CAUSES:
+        return
+    machines = heartbeat_race.find_falsely_down_nodes(cluster)
+    failed_nodes = {each.machine for each in reasons if each.cause is Cause.NODES_LOST and each.machine}
+    explained = _DOWN_NODE_CAUSES if failed_nodes <= {each.name for each in machines} else frozenset()
+    yield from (DockerFailure(heartbeat_race.describe_race(each), explained) for each in machines)
 
 
 def is_secrets_remount_race(task_error: str) -> bool:

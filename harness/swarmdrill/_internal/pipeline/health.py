@@ -78,6 +78,7 @@ def read_drill_health(
         logs = docker_failures.read_engine_logs(reachable)
         crashed_names = find_crashed_machines(reachable, earlier_watcher_logs or {})
         overloaded_names = find_overloaded_machines(reachable)
+        heartbeat_races = tuple(docker_failures.find_heartbeat_races(reachable, reasons))
         is_partitioned = any(each.cut_off_from for each in machines)  # `cut_off_from`: the peers that it cannot reach
         # A partition that a step's own firewall rules explain is intended, and not the lab's failure.
         is_firewalled = is_partitioned and any(map(_has_firewall, reachable.machines))
@@ -95,6 +96,7 @@ def read_drill_health(
         *docker_failures.find_bugs_in_steps(step_runs),
         *docker_failures.find_bugs_in_tasks(reasons),
         *docker_failures.find_bugs_in_nodes(reasons),
+        *heartbeat_races,
     )
     server_failures = servers.read_server_failures(cluster)
     if failures := without_warnings(reasons):  # a script may have ignored the error, or left the mount to a task

@@ -58,7 +58,7 @@ class OneMachine:
         return self
 
     def of_machines(self, machines: list["OneMachine"]) -> Any:
-        return SimpleNamespace(machines=machines, on_each=self.on_each)
+        return SimpleNamespace(machines=machines, on_each=self.on_each, views=dict)
 
     def on_each(self, action: Any, machines: list["OneMachine"]) -> dict[str, Any]:
         return {each.name: action(each) for each in machines}

@@ -23,6 +23,7 @@ from swarmdrill._internal.lab.swarm.boot import require_version
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 from swarmdrill._internal.members import autolock, upgrade
+from swarmdrill._internal.observe import heartbeat_race
 from swarmdrill._internal.observe.engine_state import dockerd_pids
 from swarmdrill._internal.observe.leadership import LeaderWatch
 from swarmdrill._internal.pipeline.backups import transfer
@@ -134,7 +135,12 @@ class DockerInstaller:
             require_version(machine.engine, version)
             self.record_runtimes(machine)
             upgrade.wait_for_listed_version(self.cluster, machine, version)
-        self.cluster.wait_ready()
+        heartbeat_race.wait_ready_with_workaround(self.cluster, self._restart_falsely_down)
+
+    def _restart_falsely_down(self, machine: Machine) -> None:
+        self.workarounds.append(heartbeat_race.describe_workaround(machine))
+        machine.stop_docker()
+        self._start(machine)
 
     def record_runtimes(self, machine: Machine) -> None:
         """Note the containerd and runc of the node's release. Vendors ship one Docker version with different ones."""

@@ -181,7 +181,10 @@ resume() {
     each_node start_manager || status=1
     each_node await_manager || true
     each_node start_worker || status=1
-    retry 90 all_nodes_ready || { say "Not every node is ready."; status=1; }
+    if ! retry 90 all_nodes_ready; then
+        say "Not every node is ready. If one stays Down although its Docker runs, restart Docker there."
+        status=1
+    fi
     if ! { find_manager && unpause_nodes; }; then
         say "The swarm has no leader, and its nodes may be paused. Repair it, then run $here/backup.sh --resume."
         must_resume=''

@@ -1,0 +1,73 @@
+"""Find nodes that stay `Down` because of a race in SwarmKit's dispatcher.
+
+The leader's `register` (manager/dispatcher/dispatcher.go) marks a returning node ready, waits for that Raft commit, and
+only then cancels the timer of the node's old session. If the timer expires meanwhile, `Down` overwrites `Ready`. The
+new session works, and heartbeats never change the status, so the node gets no tasks until it registers again.
+"""
+
+from collections.abc import Callable, Sequence
+
+from swarmdrill._internal.base.errors import ConditionNotMet
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.judge.engine_log import STARTUP_LINE, log_timestamp
+from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.views import ManagerView, read_manager_view
+from swarmdrill._internal.observe.engine_state import swarm_state
+
+# A node logs this before each attempt to open a session, so also after a failed heartbeat.
+_SESSION_ATTEMPT_LINE = "manager selected by agent for new session"
+
+
+def has_session(node_id: str, node_log: str, leader_log: str) -> bool:
+    """Return whether the leader accepted the latest attempt of the node's running engine to open a session."""
+    _, _, since_last_start = node_log.rpartition(STARTUP_LINE)
+    attempted_at = _last_time(since_last_start, _SESSION_ATTEMPT_LINE)
+    return 0 < attempted_at < _last_time(leader_log, f"worker {node_id} was successfully registered")
+
+
+def _last_time(log: str, words: str) -> float:
+    return next((log_timestamp(line) for line in reversed(log.splitlines()) if words in line), 0.0)
+
+
+def find_falsely_down_nodes(cluster: Cluster) -> Sequence[Machine]:
+    """Return the machines that the leader lists as down, although they have a session with it."""
+    machine_by_name = {each.name: each for each in cluster.machines}
+    view = next((each for each in cluster.views().values() if each.leader == each.manager), None)
+    if not view or not (down := _list_down_nodes(view)):
+        return ()
+    leader = machine_by_name[view.manager]
+    leader_log = leader.engine_log(0)
+    with_session = {
+        node_id: machine
+        for node_id, name in down.items()
+        if (machine := machine_by_name.get(name))
+        and has_session(node_id, machine.engine_log(0), leader_log)
+        and swarm_state(machine.engine).matches("active")
+    }
+    still_down = _list_down_nodes(read_manager_view(leader.engine))  # a node may have registered since the first list
+    return tuple(machine for node_id, machine in with_session.items() if node_id in still_down)
+
+
+def _list_down_nodes(view: ManagerView) -> dict[str, str]:
+    return {node.id: node.hostname for node in view.nodes if node.state == "down"}
+
+
+def describe_race(machine: Machine) -> Message:
+    return message("Swarm left {machine} down because it returned just as its heartbeat expired", machine=machine)
+
+
+def wait_ready_with_workaround(cluster: Cluster, restart: Callable[[Machine], None]) -> None:
+    """Wait until all nodes are ready. Call `restart` once for each that is falsely down. Raises ConditionNotMet."""
+    try:
+        cluster.wait_ready()
+    except ConditionNotMet:
+        if not (machines := find_falsely_down_nodes(cluster)):
+            raise
+        for machine in machines:
+            restart(machine)
+        cluster.wait_ready()
+
+
+def describe_workaround(machine: Machine) -> Message:
+    return message("{race}, so its Docker was restarted", race=describe_race(machine))
