@@ -13,7 +13,7 @@ pytestmark = [
     pytest.mark.skipif(PROVIDER != "docker", reason="virtual machines restart Docker too slowly to meet the race"),
 ]
 EXAMPLES = ROOT / "examples" / "procedures"
-RACE = "down because it returned just as its heartbeat expired"
+RACE = "reconnected just as its heartbeat expired"
 # A session expires 13.5 to 16.5 s after its first heartbeat. So restart a follower, stop it at once, and let it
 # register after 13 s. Meanwhile, delay the leader's Raft commits by 3 s. The expiry is random, so an attempt can miss.
 PLANT_RACE = r"""
@@ -71,7 +71,7 @@ def test_upgrade_restarts_a_falsely_down_node(product):
     print(process.stdout, process.stderr)
     assert process.returncode == 0
     (line,) = json.loads((reports / "upgrade.json").read_bytes())["docker"]
-    assert f"{RACE}, so its Docker was restarted" in line
+    assert f"{RACE} and stayed down, so swarmdrill restarted its Docker" in line
 
 
 def test_certify_blames_docker_for_a_falsely_down_node(product):

@@ -1,5 +1,6 @@
 """A node is falsely down only if the leader lists it as down while it has a session."""
 
+from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -15,7 +16,8 @@ NODE_ID = "21luszcows3tfmeq0lr4w3q31"
 
 
 def line(second, text):
-    return f'time="2027-01-05T03:27:{second:012.9f}Z" level=info msg="{text}"\n'
+    time = datetime(2027, 1, 5, 3, 27, tzinfo=UTC) + timedelta(seconds=second)
+    return f'time="{time:%FT%T.%f}000Z" level=info msg="{text}"\n'
 
 
 def attempt(second):
@@ -35,7 +37,10 @@ RETURNED = line(42.6, "Starting up") + attempt(45.41)
         pytest.param(RETURNED, registration(45.53), True, id="registered"),
         pytest.param(RETURNED, registration(1), False, id="registered before the restart"),
         pytest.param(RETURNED, registration(45.53, "another"), False, id="another node registered"),
-        pytest.param(RETURNED + attempt(55), registration(45.53), False, id="cut off since"),
+        pytest.param(RETURNED + attempt(60), registration(45.53), False, id="cut off since"),
+        pytest.param(RETURNED, registration(44.9), True, id="the node's clock is slightly ahead"),
+        pytest.param(RETURNED + attempt(-7000), registration(45.53), False, id="cut off with a clock set back"),
+        pytest.param(RETURNED, registration(45.53) + line(50, "Starting up"), False, id="the leader restarted since"),
         pytest.param(RETURNED + line(55, "Starting up"), registration(45.53), False, id="locked since a restart"),
         pytest.param("", "", False, id="no logs"),
     ],
@@ -53,6 +58,9 @@ def set_falsely_down(monkeypatch, *names):
     ("falsely_down", "other_failure", "culprit"),
     [
         (["manager3"], (Cause.SERVICE_DEGRADED, ""), Culprit.DOCKER),
+        (["manager3"], (Cause.DATA_WRONG_NODE, ""), Culprit.DOCKER),
+        (["manager3"], (Cause.DATABASE_UNUSABLE, ""), Culprit.DOCKER),
+        (["manager3"], (Cause.QUERY_MISMATCH, ""), Culprit.DOCKER),
         ([], (Cause.SERVICE_DEGRADED, ""), Culprit.PROCEDURE),
         (["manager3"], (Cause.NODES_LOST, "worker1"), Culprit.PROCEDURE),
         (["manager3"], (Cause.DATA_MISSING, ""), Culprit.PROCEDURE),

@@ -1,6 +1,6 @@
 """Say which kinds of failure usually follow from which, so that a report can lead with the cause.
 
-This only orders a report. Every failure still counts for the verdict.
+A failure that follows from another still counts for the verdict.
 """
 
 from swarmdrill._internal.judge.data import DATA_CAUSES

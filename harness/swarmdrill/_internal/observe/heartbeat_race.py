@@ -17,17 +17,21 @@ from swarmdrill._internal.observe.engine_state import swarm_state
 
 # A node logs this before each attempt to open a session, so also after a failed heartbeat.
 _SESSION_ATTEMPT_LINE = "manager selected by agent for new session"
+# A node gives up an attempt after this long. The same margin before the attempt allows for skew between the two clocks.
+_REGISTRATION_SECONDS = 5
 
 
 def has_session(node_id: str, node_log: str, leader_log: str) -> bool:
     """Return whether the leader accepted the latest attempt of the node's running engine to open a session."""
-    _, _, since_last_start = node_log.rpartition(STARTUP_LINE)
-    attempted_at = _last_time(since_last_start, _SESSION_ATTEMPT_LINE)
-    return 0 < attempted_at < _last_time(leader_log, f"worker {node_id} was successfully registered")
+    attempted_at = _last_time(node_log, _SESSION_ATTEMPT_LINE)
+    registered_at = _last_time(leader_log, f"worker {node_id} was successfully registered")
+    return attempted_at > 0 and abs(registered_at - attempted_at) < _REGISTRATION_SECONDS
 
 
 def _last_time(log: str, words: str) -> float:
-    return next((log_timestamp(line) for line in reversed(log.splitlines()) if words in line), 0.0)
+    """Return when the running engine last logged these words, or 0 if it has not."""
+    _, _, since_last_start = log.rpartition(STARTUP_LINE)
+    return next((log_timestamp(line) for line in reversed(since_last_start.splitlines()) if words in line), 0.0)
 
 
 def find_falsely_down_nodes(cluster: Cluster) -> Sequence[Machine]:
@@ -54,7 +58,9 @@ def _list_down_nodes(view: ManagerView) -> dict[str, str]:
 
 
 def describe_race(machine: Machine) -> Message:
-    return message("Swarm left {machine} down because it returned just as its heartbeat expired", machine=machine)
+    return message(
+        "{machine} reconnected just as its heartbeat expired, and stays down until its Docker restarts", machine=machine
+    )
 
 
 def wait_ready_with_workaround(cluster: Cluster, restart: Callable[[Machine], None]) -> None:
@@ -70,4 +76,7 @@ def wait_ready_with_workaround(cluster: Cluster, restart: Callable[[Machine], No
 
 
 def describe_workaround(machine: Machine) -> Message:
-    return message("{race}, so its Docker was restarted", race=describe_race(machine))
+    return message(
+        "{machine} reconnected just as its heartbeat expired and stayed down, so swarmdrill restarted its Docker",
+        machine=machine,
+    )

@@ -8,8 +8,9 @@ from dataclasses import dataclass
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge.attribution import TIMEOUT_CAUSES, DockerFailure
+from swarmdrill._internal.judge.attribution import DockerFailure
 from swarmdrill._internal.judge.checks import MISNAMED_NODE_BUG
+from swarmdrill._internal.judge.consequences import can_lead_to
 from swarmdrill._internal.judge.engine_log import STARTUP_LINE, log_timestamp
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.lab.swarm import clock
@@ -29,7 +30,10 @@ _NETWORK_CAUSES = frozenset({Cause.NOT_SERVING, Cause.SERVICE_DEGRADED, Cause.DI
 _LOSS_CAUSES = {Cause.NODES_LOST, Cause.OBJECTS_LOST, Cause.DATA_EMPTY, Cause.DATA_MISSING, Cause.QUERY_MISMATCH}
 _ABORTED_RESTORE_CAUSES = _NETWORK_CAUSES | _LOSS_CAUSES | {Cause.STEP_FAILED}
 # The failures that follow when a node is listed as down: it loses its tasks, and a step may wait for it in vain.
-_DOWN_NODE_CAUSES = (TIMEOUT_CAUSES - {Cause.NO_LEADER, Cause.MANAGERS_DISAGREE}) | {Cause.STEP_FAILED}
+_DOWN_NODE_CAUSES = frozenset(
+    {Cause.NODES_LOST, Cause.STEP_FAILED, Cause.STEP_TIMED_OUT, Cause.CHANGED_THE_SWARM}
+    | {each for each in Cause if can_lead_to(Cause.NODES_LOST, each, same_subject=False)} - {Cause.TARGET_MISSED}
+)
 
 
 @dataclass(frozen=True)
