@@ -19,6 +19,7 @@ from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.judge.engine_log import EXTERNAL_SIGNAL_LINE, KILLED_BY_DRILL_LINE, STARTUP_LINE
 from swarmdrill._internal.lab.machines.build import box, releases
 from swarmdrill._internal.lab.machines.containers import image, privilege_probe, provider as containers
+from swarmdrill._internal.lab.servers.names import wait_until_engine_sees_names
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, ENGINE_LOG, Machine
 from swarmdrill._internal.lab.swarm.replies import EngineSilent
 from swarmdrill._internal.observe.health import COUNT_RESTARTS_AWK
@@ -65,6 +66,7 @@ def test_node_has_the_tools_and_only_its_labs_key(machine: Machine) -> None:
     """All checks share one test and its node, because booting one takes a while."""
     check_backup_tools_work(machine)
     check_only_the_labs_key_is_authorized(machine)
+    check_engine_sees_a_new_name_after_the_wait(machine)
     check_harness_does_not_start_the_engine(machine)
     check_external_signal_counts_as_a_restart(machine)
     check_journal_shows_the_engine_log(machine)
@@ -88,6 +90,13 @@ def check_only_the_labs_key_is_authorized(machine: Machine) -> None:
     identity_file = identity_line.split('"')[1]  # IdentityFile "PATH"
     lab_public_key = Path(f"{identity_file}.pub").read_text(encoding="ascii")
     assert [key_data(key) for key in authorized_keys] == [key_data(lab_public_key)]
+
+
+def check_engine_sees_a_new_name_after_the_wait(machine: Machine) -> None:
+    machine.run("docker pull localhost:1/none", check=False)  # the engine now has /etc/hosts in its cache
+    machine.run("echo 127.0.0.1 new.lab.test >> /etc/hosts")
+    wait_until_engine_sees_names(machine)
+    assert "dial tcp 127.0.0.1:1:" in machine.run("docker pull new.lab.test:1/none", check=False).stderr
 
 
 def check_harness_does_not_start_the_engine(machine: Machine) -> None:

@@ -14,6 +14,11 @@ CERTIFICATE = f"{units.DIRECTORY}/tls.crt"
 KEY = f"{units.DIRECTORY}/tls.key"
 CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
 _NEW_KEY = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+# Go programs cache both files for five seconds. The loop is bounded, because a file's time may be in the future.
+_WAIT_FOR_NAME_CACHE = (
+    "for _ in $(seq 26); do "
+    "find -L /etc/hosts /etc/resolv.conf -newermt '5 seconds ago' | grep -q . || break; sleep 0.2; done"
+)
 
 
 def add_address(host: Machine, address: str) -> None:
@@ -61,3 +66,11 @@ def use_dns(host: Machine, machine: Machine) -> None:
     lines = machine.shell.quietly("cat /etc/resolv.conf").splitlines()
     unique_lines = dict.fromkeys([first_line, *lines])
     machine.shell.quietly("cat > /etc/resolv.conf", stdin="\n".join(unique_lines) + "\n")
+
+
+def wait_until_engine_sees_names(node: Machine) -> None:
+    """Wait until the engine's copies of /etc/hosts and /etc/resolv.conf have expired, if the files have just changed.
+
+    Until then, `docker push` or `docker swarm join` can fail on a name that every other program resolves.
+    """
+    node.shell.quietly(_WAIT_FOR_NAME_CACHE)

@@ -24,6 +24,7 @@ def start_registry(cluster: Cluster, node: Machine) -> Registry:
     registry = Registry(node, _REGISTRY_NAME)
     registry.start(cluster.lab, node.address)
     registry.trust_on_node(node)
+    names.wait_until_engine_sees_names(node)
     return registry
 
 

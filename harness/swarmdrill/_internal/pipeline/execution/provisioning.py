@@ -10,6 +10,7 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.lab.servers.names import wait_until_engine_sees_names
 from swarmdrill._internal.lab.servers.shares import provide_shares
 from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.machine import Machine
@@ -83,12 +84,13 @@ def provision(
         if is_first_call and spec.client.packages and not spec.client_image_packages:
             prerequisites.install_packages(spec.client.packages, roles.cluster, [roles.client])
         servers.provide_servers(spec, roles, machines)
+        share_plan = plan_shares(spec, stacks or {})
+        provide_shares(roles.cluster, share_plan.shares, machines)
+        roles.cluster.on_each(wait_until_engine_sees_names, roles.cluster.machines)
         if load_images and registry:
             if pushing_node:
                 registry.push(pushing_node)
             roles.cluster.on_each(registry.remove_images_from, nodes)
-        share_plan = plan_shares(spec, stacks or {})
-        provide_shares(roles.cluster, share_plan.shares, machines)
         rewrite_carried_stacks(machines, carried, stacks or {}, share_plan)
         on_lab_ready()
         prerequisites.create_binds(drill, stacks or {}, roles.cluster, nodes, excluded_paths)
