@@ -307,10 +307,11 @@ def test_forcing_on_a_stopped_manager(operator: Operator, problem: str) -> None:
     operator.paste("manager2", "No leader")
     resume(operator, "manager2")
     assert "2377" not in operator.run("manager2", "iptables -S INPUT")
-    operator.run("manager2", f"openssl x509 -checkend 0 -in {certificate}")
     for node in ("manager1", "manager3"):
         operator.paste(node, "Rejoin a node", 1, NODE=node)
         rejoin(operator, node, "manager2")
+    # SwarmKit retries a renewal after up to 10 s, so the certificate may still be expired just after the forcing.
+    operator.run("manager2", f"openssl x509 -checkend 0 -in {certificate}")
     assert_recovered(operator)
 
 
