@@ -15,9 +15,11 @@ KEY = f"{units.DIRECTORY}/tls.key"
 CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
 _NEW_KEY = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 # Go programs cache both files for five seconds. The loop is bounded, because a file's time may be in the future.
+# If the times cannot be read, it waits for the whole period.
 _WAIT_FOR_NAME_CACHE = (
     "for _ in $(seq 26); do "
-    "find -L /etc/hosts /etc/resolv.conf -newermt '5 seconds ago' | grep -q . || break; sleep 0.2; done"
+    "recent=$(find -L /etc/hosts /etc/resolv.conf -newermt '5 seconds ago') && "
+    '[ -z "$recent" ] && break; sleep 0.2; done'
 )
 
 
