@@ -3,7 +3,6 @@
 import os
 import re
 import runpy
-import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,10 +11,10 @@ from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File, Files, InclusionLevel
 from mkdocs.structure.pages import Page
 
+from claims_pages import changes, track_record
+from claims_pages.markdown import as_markdown
 from nightly import record as slow_tests
 from nightly.upgrades import page as upgrades_page, record as upgrades_record
-from swarmdrill._internal.reports.claims import changes, track_record
-from swarmdrill._internal.reports.claims.markdown import as_markdown
 from swarmdrill._internal.reports.results import store
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -25,7 +24,6 @@ INTERNAL = ROOT / "harness/swarmdrill/_internal"
 # The site's directory for copies of repository files.
 COPIES = "repository"
 LANGUAGES = {".py": "python", ".sh": "bash", ".toml": "toml", ".yaml": "yaml", ".yml": "yaml"}
-MOVED: dict[str, str] = tomllib.loads((SITE / "moved.toml").read_text(encoding="utf-8"))
 # Pages whose source is not in the usual place, by their address in the site.
 OUTSIDE_SOURCES = {
     "api.md": SITE / "api.md",
@@ -67,16 +65,13 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
         inclusion = InclusionLevel.NOT_IN_NAV
         if existing := files.get_file_from_path(name):
             files.remove(existing)
-            inclusion = inclusion if name in MOVED else existing.inclusion
+            inclusion = existing.inclusion
         files.append(File.generated(config, name, content=content, inclusion=inclusion))
 
     for name, content in _render_evidence().items():
         add(name, content)
     for name, source in OUTSIDE_SOURCES.items():
         add(name, source.read_text(encoding="utf-8"))
-    for old in MOVED:
-        if "#" not in old:
-            add(old, "# This page has moved")
     linked = {path for file in files.documentation_pages() for path in _linked_paths(file)}
     for path in sorted({each for target in linked for each in _with_example_files(target)}):
         add(_copy_uri(path), _render_copy(path))
@@ -84,23 +79,21 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 
 def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
-    """Point each link at the site's page for its target, add the redirects, and rank the page in the search."""
+    """Point each link at the site's page for its target, and rank the page in the search."""
     name = page.file.src_uri
     if name.startswith(f"{COPIES}/"):
         return markdown
     is_evidence = name in (*GENERATED_EVIDENCE, "claims.md") or name.startswith("evidence/")
-    if name in MOVED or name in DEVELOPER_PAGES or (is_evidence and name not in SEARCHABLE_EVIDENCE):
+    if name in DEVELOPER_PAGES or (is_evidence and name not in SEARCHABLE_EVIDENCE):
         page.meta["search"] = {"exclude": True}
     elif name in SEARCH_BOOSTS:
         page.meta["search"] = {"boost": SEARCH_BOOSTS[name]}
 
     def replace_link(match: re.Match[str]) -> str:
         target = _site_uri(_resolve(page.file, match["path"]))
-        if target in MOVED:
-            raise PluginError(f"{name} links to {target}, which has moved to {MOVED[target]}")
         return f"]({os.path.relpath(target, Path(name).parent)}{match['anchor']})"
 
-    return _RELATIVE_LINK.sub(replace_link, "\n".join([markdown, "", *_render_redirects(name)]))
+    return _RELATIVE_LINK.sub(replace_link, markdown)
 
 
 def _render_evidence() -> dict[str, str]:
@@ -120,17 +113,6 @@ def _render_evidence() -> dict[str, str]:
         "recovery-trials.md": runpy.run_path(str(SITE / "recovery_times.py"))["page"](matrix.ledger),
         "run-times.md": runpy.run_path(str(SITE / "catalogue_runs.py"))["page"](),
     }
-
-
-def _render_redirects(name: str) -> Iterator[str]:
-    """Yield a link for each old address of a page. MkDocs checks their targets, and moved.js follows them."""
-    for old, new in MOVED.items():
-        old_page, _, anchor = old.partition("#")
-        if old_page == name:
-            link = os.path.relpath(DOCS / new, (DOCS / name).parent)
-            text = "" if anchor else "Go to its new place."
-            hidden = " hidden" if anchor else ""
-            yield f'[{text}]({link}){{ data-moved="#{anchor}"{hidden} }}'
 
 
 def _resolve(file: File, link: str) -> Path:

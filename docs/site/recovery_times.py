@@ -6,12 +6,12 @@ from statistics import median
 
 from nightly import tables
 from swarmdrill._internal.reports.claims.labels import machine_kind
-from swarmdrill._internal.reports.results.cells import Column
+from swarmdrill._internal.reports.results.cells import SetupColumn
 from swarmdrill._internal.reports.results.ledger import LedgerEntry
 from swarmdrill._internal.reports.results.names import scenario_id_of
 from swarmdrill._internal.reports.results.records import ScenarioRecord, StoredRun, Timing
 
-# These titles are defined in `observe.recovery.timing`.
+# These titles are defined in `scenario_support.recovery_timing`.
 TITLES = (
     "recovery after {}",
     "recovery after {}, with networks to be freed",
@@ -34,7 +34,7 @@ HEAD = [
     f"|---|---|---|---:|---:|---:|---:|---{'|---:' * len(PHASES)}|",
 ]
 # A table row's key: engine and provider, lab size, and the number of parallel clusters (with any random delay).
-RowKey = tuple[Column, str, str]
+RowKey = tuple[SetupColumn, str, str]
 # The scenarios that time each restart. ORDERS varies only the restore, so its backups would add no row.
 TIMED_BY = {RESTORE: (SCENARIO, SIZES, ORDERS), BACKUP: (SCENARIO, SIZES)}
 # Each trial's recovery time, or None if the trial ended before it was measured.
@@ -53,7 +53,7 @@ def group_recoveries(stored: Iterable[StoredRun], after: str = RESTORE) -> Mappi
         beside += ", random delay" if _has_delays(each) else ""
         for record in each.scenarios:
             if scenario_id_of(record.name) in TIMED_BY[after] and record.status != "skipped":
-                kind = (Column(record.engine or each.run.engine, each.run.provider), _members(record.name), beside)
+                kind = (SetupColumn(record.engine or each.run.engine, each.run.provider), _members(record.name), beside)
                 found[kind].append(next((t for t in record.times if t.title in titles), None))
     return found
 

@@ -1,7 +1,7 @@
 """Compare stored partial restores with the Raft simulation: `python -m docs.site.restore_odds`.
 
 The tables count only current trials. The command writes the data for the plot
-(`swarmdrill._internal.backup.raft.plot`) and the tables in docs/evidence/restore-odds.md.
+(`raft_simulator.plot`) and the tables in docs/evidence/restore-odds.md.
 """
 
 import json
@@ -13,11 +13,11 @@ from statistics import mean, median
 from typing import TypeVar
 
 from nightly import tables
-from swarmdrill._internal.backup.raft import election_measures as measures
+from raft_simulator import election_measures as measures
+from raft_simulator.plot import newest_win_chance
+from raft_simulator.simulated_cluster import SimulationTiming
+from raft_simulator.simulation import RestoreCase, newest_win_rate
 from swarmdrill._internal.backup.raft.elections import ElectionKind, ElectionTimeline
-from swarmdrill._internal.backup.raft.plot import newest_win_chance
-from swarmdrill._internal.backup.raft.simulated_cluster import SimulationTiming
-from swarmdrill._internal.backup.raft.simulation import RestoreCase, newest_win_rate
 from swarmdrill._internal.base.statistics import exact_p_value, wilson_interval
 from swarmdrill._internal.base.text import replace_between
 from swarmdrill._internal.reports.results import store
@@ -97,7 +97,7 @@ def _parse_head_start(began: str | None) -> float | None:
 
 
 def plot_points(trials: Iterable[PartialRestore]) -> list[dict[str, int]]:
-    """Return the counts for each shape, in the format that `swarmdrill._internal.backup.raft.plot` reads."""
+    """Return the counts for each shape, in the format that `raft_simulator.plot` reads."""
     by_shape = _grouped(trials, lambda each: each.shape)
     return [
         {"managers": shape[0], "restored": shape[1], "newest": _count_wins(found), "trials": len(found)}

@@ -15,11 +15,11 @@ from swarmdrill._internal.lab.swarm.shell import CommandFailed
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.engine_state import wait_engine_failure
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.refusals import expect_refusal
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.faulty_steps import FullDisk
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.faulty_steps import FullDisk
+from swarmdrill._internal.scenario_support.refusals import expect_refusal
 
 # A log segment is preallocated to 64 MB; half of that does not hold it.
 LEFT_MB = 32

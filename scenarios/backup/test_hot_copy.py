@@ -8,8 +8,7 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import try_wait
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.workload.write_load import CONFIG_NAME_PREFIX, continuous_writes, written_config_ids
-from swarmdrill._internal.observe import leadership, state_directory
+from swarmdrill._internal.observe import leadership
 from swarmdrill._internal.observe.assertions import (
     check_lab_if_negative,
     expect,
@@ -17,11 +16,13 @@ from swarmdrill._internal.observe.assertions import (
     require,
     treat_crash_as_failure,
 )
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.recovery.timing import record_stale_interface_verdict, time_recovery
 from swarmdrill._internal.observe.state import ClusterState, read_healthy_state, wait_for_same_state
 from swarmdrill._internal.procedures.rolling import HotBackup
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support import state_directory
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.recovery_timing import record_stale_interface_verdict, time_recovery
+from swarmdrill._internal.scenario_support.write_load import CONFIG_NAME_PREFIX, continuous_writes, written_config_ids
 
 COPIES = 3
 # The name prefix of the write load's configs in a `ClusterState`.

@@ -13,10 +13,10 @@ from swarmdrill._internal.members.quorum import wait_can_manage
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.engine_state import wait_for_swarm_state
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
-from swarmdrill._internal.observe.refusals import expect_refusal
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_newest_state, make_old_state
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.pytestplugin.markers import case as row, scenario
+from swarmdrill._internal.scenario_support.refusals import expect_refusal
 
 CUT_OFF = "log cut off"
 # `pending` means that the engine started swarm mode and is looking for the other managers.

@@ -5,17 +5,17 @@ from swarmdrill._internal.base.messages import join_messages, message
 from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.lab.faults import engines
 from swarmdrill._internal.lab.faults.power import POWER_CUT_CAVEAT, cut_power, power_on
-from swarmdrill._internal.lab.faults.suspended_copy import start_suspended_copy
 from swarmdrill._internal.lab.machines.capabilities import SNAPSHOTS
 from swarmdrill._internal.lab.swarm import files
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.engine_state import dockerd_pids
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.suspended_copy import start_suspended_copy
 
 
 @scenario(

@@ -10,10 +10,10 @@ from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import wait_everywhere
 from swarmdrill._internal.members import membership, quorum
 from swarmdrill._internal.observe.assertions import expect, expecting
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_newest_state, make_old_state
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 SERVICE = "everywhere"
 REACHABLE, READY = "ready reachable", "ready"

@@ -5,17 +5,17 @@ import time
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import join_messages, message
 from swarmdrill._internal.base.trace import phase
-from swarmdrill._internal.lab.faults.networks import limit_bandwidth
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.formation import configure_raft_snapshots
 from swarmdrill._internal.lab.swarm.replies import LEADERLESS_ERRORS
-from swarmdrill._internal.lab.workload.write_load import write_configs, write_large_configs
 from swarmdrill._internal.members import membership, quorum
-from swarmdrill._internal.members.change_outcome import has_change_failed
-from swarmdrill._internal.members.snapshot_transfer import eventually_accepts_writes
-from swarmdrill._internal.observe import state_directory
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support import state_directory
+from swarmdrill._internal.scenario_support.change_outcome import has_change_failed
+from swarmdrill._internal.scenario_support.network_faults import limit_bandwidth
+from swarmdrill._internal.scenario_support.snapshot_transfer import eventually_accepts_writes
+from swarmdrill._internal.scenario_support.write_load import write_configs, write_large_configs
 
 # A manager that is more than 500 entries behind gets a snapshot (swarmkit, LogEntriesForSlowFollowers).
 NUMBER, BYTES = 600, 450_000

@@ -21,13 +21,13 @@ from swarmdrill._internal.lab.swarm.views import describe_members
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import wait_everywhere
 from swarmdrill._internal.members import membership, quorum
-from swarmdrill._internal.observe import state_directory
 from swarmdrill._internal.observe.assertions import expect, expecting, require
-from swarmdrill._internal.observe.engine_start import wait_for_start_outcome
 from swarmdrill._internal.observe.engine_state import wait_for_log_line, wait_for_swarm_state
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
+from swarmdrill._internal.scenario_support import state_directory
+from swarmdrill._internal.scenario_support.engine_start import wait_for_start_outcome
 
 PANIC = "is out of range"
 # A manager logs this when it hears from a leader whose address it does not know (swarmkit manager/state/raft).

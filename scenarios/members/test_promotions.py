@@ -10,9 +10,9 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.replies import LEADERLESS_ERRORS
 from swarmdrill._internal.lab.swarm.views import describe_members
 from swarmdrill._internal.members import membership
-from swarmdrill._internal.members.change_outcome import has_change_failed
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support.change_outcome import has_change_failed
 
 
 @scenario(

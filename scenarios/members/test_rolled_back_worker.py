@@ -6,12 +6,12 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.replies import LEADERLESS_ERRORS
 from swarmdrill._internal.lab.workload.objects import create_config, wait_everywhere
 from swarmdrill._internal.members import membership
-from swarmdrill._internal.members.change_outcome import has_change_failed
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.rolling import back_up_single_manager, restore_single_manager
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.change_outcome import has_change_failed
 
 
 @scenario(

@@ -2,17 +2,18 @@
 
 from swarmdrill._internal.base.messages import join_messages, message
 from swarmdrill._internal.base.trace import phase
-from swarmdrill._internal.lab.faults import addresses, engines
+from swarmdrill._internal.lab.faults import engines
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.formation import ensure_swarm_formed
 from swarmdrill._internal.lab.workload.objects import wait_everywhere
 from swarmdrill._internal.members import membership, quorum
 from swarmdrill._internal.members.repair import request_new_cluster, request_new_cluster_without_address
 from swarmdrill._internal.observe.assertions import expect, expecting, require
-from swarmdrill._internal.observe.ports import MANAGEMENT_PORT, listening_ports
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support import address_faults
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.ports import MANAGEMENT_PORT, listening_ports
 
 BEFORE, AFTER = 100, 150
 OTHER_PORT = 2378
@@ -28,26 +29,26 @@ OTHER_PORT = 2378
 )
 def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
     """Change all managers' addresses: no leader is elected until the old addresses are restored."""
-    with addresses.offset_addresses(cluster, cluster.managers, BEFORE) as there:
+    with address_faults.offset_addresses(cluster, cluster.managers, BEFORE) as there:
         with phase("recreate the swarm on removable addresses"):
             for machine in reversed(cluster.managers):
                 membership.leave(machine)
-            addresses.use_source_addresses(there)
+            address_faults.use_source_addresses(there)
             ensure_swarm_formed(there)
             make_old_state(there)
         users = AvailabilityProbe.of(there)
         with phase("stop all managers, and change all addresses"):
             cluster.stop_docker()
-    with addresses.offset_addresses(cluster, cluster.managers, AFTER):
+    with address_faults.offset_addresses(cluster, cluster.managers, AFTER):
         cluster.start_docker()
         with expecting(("A3",), message("the managers cannot reach each other, so there is no leader")) as seen:
             seen.append(quorum.verify_leaderless(cluster, cluster.managers))
         cluster.stop_docker()
     with (
-        addresses.offset_addresses(cluster, cluster.managers, BEFORE),
+        address_faults.offset_addresses(cluster, cluster.managers, BEFORE),
         phase("start all managers at the old addresses"),
     ):
-        addresses.use_source_addresses(there)
+        address_faults.use_source_addresses(there)
         with users.served_after(message("the restart with the old addresses")):
             cluster.start_docker()
         with expecting((), message("the swarm is back")):
@@ -107,7 +108,7 @@ def test_force_at_another_address(cluster: Cluster) -> None:
     """Force a new cluster at another address: a worker that joins there is given the old address and then uses it."""
     survivor, joining, *others = cluster.managers_leader_first()
     engines.destroy_managers(cluster, [joining, *others])
-    with addresses.offset_addresses(cluster, [survivor], BEFORE) as there:
+    with address_faults.offset_addresses(cluster, [survivor], BEFORE) as there:
         moved = there.machine(survivor.name)
         reply = request_new_cluster(survivor, address=moved.address)
         with expecting((), message("the new cluster has a leader")):
@@ -141,7 +142,7 @@ def test_force_with_two_addresses(cluster: Cluster) -> None:
     """
     survivor, *others = cluster.managers_leader_first()
     engines.destroy_managers(cluster, others)
-    with addresses.offset_addresses(cluster, [survivor], BEFORE):
+    with address_faults.offset_addresses(cluster, [survivor], BEFORE):
         without, with_it = request_new_cluster_without_address(survivor), request_new_cluster(survivor)
         expect(
             ("R14",),

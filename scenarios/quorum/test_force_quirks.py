@@ -13,9 +13,9 @@ from swarmdrill._internal.members.conditions import count_elections
 from swarmdrill._internal.members.repair import force_new_cluster, request_new_cluster
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.engine_state import wait_for_swarm_state
-from swarmdrill._internal.observe.ports import data_path_port
 from swarmdrill._internal.observe.state_markers import make_old_state
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.ports import data_path_port
 
 OTHER_PORT = 5789
 # The error with which a manager refuses to force a new cluster in moby#34384 (comment of 2019-01-09).

@@ -19,7 +19,6 @@ from swarmdrill._internal.lab.workload.objects import (
 from swarmdrill._internal.members import membership, quorum, repair
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import read_healthy_state, summarize_changes, wait_for_same_state
 from swarmdrill._internal.observe.state_markers import (
     BACKED_UP_MARKER,
@@ -29,6 +28,7 @@ from swarmdrill._internal.observe.state_markers import (
 )
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 SERVICE = "everywhere"
 ELSEWHERE = "/root/backup"

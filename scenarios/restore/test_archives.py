@@ -11,11 +11,12 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.members import quorum
 from swarmdrill._internal.members.repair import request_new_cluster
 from swarmdrill._internal.observe.assertions import expect, require
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import read_cluster_state
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
-from swarmdrill._internal.procedures import archives, copy_checks
+from swarmdrill._internal.procedures import copy_checks
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support import archives
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 # The features that identify the original swarm after a restore.
 ALL, NOTHING = frozenset({"id", "config"}), frozenset[str]()

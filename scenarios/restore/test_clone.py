@@ -8,12 +8,12 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.members import membership
 from swarmdrill._internal.members.repair import request_new_cluster
-from swarmdrill._internal.members.unaffected_swarm import ManagersSnapshot
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.observe.engine_state import swarm_state
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.rolling import back_up_single_manager
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
+from swarmdrill._internal.scenario_support.unaffected_swarm import ManagersSnapshot
 
 
 @scenario(

@@ -7,7 +7,6 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.raft_history import write_raft_snapshot
 from swarmdrill._internal.lab.workload.objects import wait_everywhere, wait_nowhere
 from swarmdrill._internal.observe.assertions import expect, expecting
-from swarmdrill._internal.observe.engine_start import wait_for_start_outcome
 from swarmdrill._internal.observe.state_markers import (
     BACKED_UP_MARKER,
     NEWEST_MARKER,
@@ -15,8 +14,9 @@ from swarmdrill._internal.observe.state_markers import (
     make_old_state,
 )
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.faulty_steps import CopiedOver
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support.engine_start import wait_for_start_outcome
+from swarmdrill._internal.scenario_support.faulty_steps import CopiedOver
 
 PANIC = "is out of range"
 

@@ -12,12 +12,12 @@ from swarmdrill._internal.lab.faults.directories import FlippedByte, swap_backup
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe.assertions import expect
-from swarmdrill._internal.observe.refusals import expect_refusal
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.faulty_steps import ForgottenMachine, InterruptedCopy
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.procedures.steps import DocumentSteps
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.faulty_steps import ForgottenMachine, InterruptedCopy
+from swarmdrill._internal.scenario_support.refusals import expect_refusal
 
 Damage = Callable[[Cluster, Backup], DocumentProcedure]
 

@@ -5,16 +5,16 @@ from functools import partial
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.base.waiting import try_wait
-from swarmdrill._internal.lab.faults import addresses
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.formation import ensure_swarm_formed
 from swarmdrill._internal.lab.workload.objects import wait_listed
 from swarmdrill._internal.members import membership, quorum
-from swarmdrill._internal.members.joining import swarm_works_with
 from swarmdrill._internal.observe.assertions import expect
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.procedures.force_new_cluster import ForceNewClusterProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support import address_faults
+from swarmdrill._internal.scenario_support.joining import swarm_works_with
 
 AWAY = 100
 
@@ -34,7 +34,7 @@ def test_restore_with_the_old_address(cluster: Cluster) -> None:
     """
     procedure = ForceNewClusterProcedure()
     origin, target, joining = cluster.managers[:3]
-    with addresses.offset_addresses(cluster, [origin], AWAY) as there:
+    with address_faults.offset_addresses(cluster, [origin], AWAY) as there:
         old = there.machine(origin.name).address
         with phase("recreate the swarm with {origin} at {old}", origin=origin, old=old):
             for machine in reversed(cluster.managers):
@@ -44,7 +44,7 @@ def test_restore_with_the_old_address(cluster: Cluster) -> None:
         backup = procedure.backup(there)
         with phase("stop all managers: {origin} is lost, and its address is free", origin=origin):
             cluster.stop_docker()
-    with addresses.extra_addresses(cluster, {target.name: old}):
+    with address_faults.extra_addresses(cluster, {target.name: old}):
         procedure.restore_one(cluster, backup, target, backup_source=origin)
         wait_listed(cluster, target, f"config/{BACKED_UP_MARKER}")
         with phase("{joining} joins as a manager", joining=joining):

@@ -8,12 +8,12 @@ from swarmdrill._internal.lab.swarm.replies import JOIN_TIMEOUT_ERROR, LEADERLES
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import wait_listed
 from swarmdrill._internal.members import membership
-from swarmdrill._internal.members.change_outcome import has_change_failed
-from swarmdrill._internal.members.joining import swarm_works_with
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_newest_state, make_old_state
 from swarmdrill._internal.procedures.force_new_cluster import ForceNewClusterProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.change_outcome import has_change_failed
+from swarmdrill._internal.scenario_support.joining import swarm_works_with
 
 
 @scenario(

@@ -7,9 +7,9 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.sequences.lab_subject import SubjectFactory
-from swarmdrill._internal.procedures.sequences.search import search
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.sequences.lab_subject import SubjectFactory
+from swarmdrill._internal.scenario_support.sequences.search import search
 
 
 @scenario(

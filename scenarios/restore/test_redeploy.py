@@ -8,9 +8,9 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.example_stack import write_compose_file, write_index
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe.assertions import expect, expecting
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 LABELS_ONLY = "only updates to Labels are allowed"
 

@@ -7,10 +7,10 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.objects import create_config, wait_everywhere, wait_nowhere
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe.assertions import expecting
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.faulty_steps import SkippedDeletion
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.faulty_steps import SkippedDeletion
 
 
 @scenario(

@@ -9,11 +9,11 @@ from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe import raft_logs, restart_analysis, state_markers
 from swarmdrill._internal.observe.assertions import expect, expecting
-from swarmdrill._internal.observe.engine_start import EngineStartResult, wait_for_start_outcome
 from swarmdrill._internal.observe.state_markers import make_newest_state, make_old_state
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.rolling import restore_single_manager
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.engine_start import EngineStartResult, wait_for_start_outcome
 
 PANIC = "is out of range"
 

@@ -21,9 +21,9 @@ from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe import raft_logs
 from swarmdrill._internal.observe.assertions import expect, expecting
 from swarmdrill._internal.observe.engine_state import PANIC_SIGN, find_divergence_signs
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import read_healthy_state, summarize_changes, wait_for_same_state
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 BACKUP = "backup"
 

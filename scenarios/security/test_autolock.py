@@ -11,7 +11,6 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.objects import wait_everywhere, wait_nowhere
 from swarmdrill._internal.members import autolock, membership
 from swarmdrill._internal.observe.assertions import expect, expecting, require
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state_markers import (
     BACKED_UP_MARKER,
     NEWEST_MARKER,
@@ -20,8 +19,9 @@ from swarmdrill._internal.observe.state_markers import (
 )
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.steps import DocumentSteps
-from swarmdrill._internal.procedures.unlocking import UnlockingSteps
 from swarmdrill._internal.pytestplugin.markers import case, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.unlocking import UnlockingSteps
 
 
 @scenario(

@@ -8,15 +8,14 @@ from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.formation import configure_raft_snapshots
-from swarmdrill._internal.lab.workload import write_load
 from swarmdrill._internal.lab.workload.objects import wait_everywhere
 from swarmdrill._internal.members import membership, pki
-from swarmdrill._internal.observe import state_directory
 from swarmdrill._internal.observe.assertions import expect, expecting, require
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
+from swarmdrill._internal.scenario_support import state_directory, write_load
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 MINUTE = timedelta(minutes=1)
 

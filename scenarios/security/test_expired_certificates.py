@@ -11,9 +11,9 @@ from swarmdrill._internal.members import pki
 from swarmdrill._internal.members.repair import force_new_cluster, rejoin, request_new_cluster, restart_outside_swarm
 from swarmdrill._internal.observe.assertions import expect, expecting
 from swarmdrill._internal.observe.engine_state import wait_for_swarm_error
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 # Node certificates last 90 days (docker swarm init --cert-expiry, default 2160h0m0s).
 TOO_LATE = 100

@@ -11,7 +11,6 @@ from swarmdrill._internal.lab.workload.options import FileMount, MountReplacemen
 from swarmdrill._internal.lab.workload.tasks import read_files
 from swarmdrill._internal.members import quorum
 from swarmdrill._internal.observe.assertions import expect, expecting, require
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import (
     compare_states,
     read_cluster_state,
@@ -22,6 +21,7 @@ from swarmdrill._internal.observe.state import (
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 OLD, NEW = "as at the backup", "rotated since"
 READ = ("/run/secrets/password", "/settings")

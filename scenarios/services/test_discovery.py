@@ -12,11 +12,11 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.trace import phase, trial
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe.assertions import expect, expecting, require
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.recovery.gossip import wait_random_part_of_rejoin_interval
-from swarmdrill._internal.observe.recovery.timing import Recovery, expect_served, time_recovery
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.recovery_timing import Recovery, expect_served, time_recovery
 
 
 @scenario(

@@ -4,12 +4,12 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.formation import ensure_swarm_formed
-from swarmdrill._internal.lab.workload import containers
 from swarmdrill._internal.lab.workload.objects import create_network
 from swarmdrill._internal.members import membership
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support import containers
 
 NETWORK, OWN = "shared", "own"
 

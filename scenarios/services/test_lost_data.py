@@ -6,10 +6,11 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.workload import images, services, volumes
+from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.observe.assertions import expect, expecting
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support import node_images, volumes
 
 ONE_NODE = Shape(managers=1, workers=0)
 RUNNING = message("one task runs")
@@ -67,12 +68,12 @@ def test_lost_registry(cluster: Cluster, procedure: Procedure) -> None:
     manager = cluster.managers[0]
     with phase("run a service from a private registry"):
         try:
-            registry = images.start_registry(cluster, manager)
+            registry = node_images.start_registry(cluster, manager)
         except UsageProblem as problem:
             pytest.skip(problem.message)
-        images.publish(registry)
+        node_images.publish(registry)
         registry.remove_images_from(manager)
-        services.create(manager, "web", image=images.PRIVATE_IMAGE)
+        services.create(manager, "web", image=node_images.PRIVATE_IMAGE)
         services.wait_for_placement(cluster, manager, "web", RUNNING, bool)
 
     backup = procedure.backup(cluster)
@@ -80,7 +81,7 @@ def test_lost_registry(cluster: Cluster, procedure: Procedure) -> None:
 
     with expecting((), message("with an empty registry, a new task starts from the node's cache")) as seen:
         registry.wipe()
-        services.create(manager, "cached", image=images.PRIVATE_IMAGE)
+        services.create(manager, "cached", image=node_images.PRIVATE_IMAGE)
         seen.append(services.wait_for_placement(cluster, manager, "cached", RUNNING, bool))
 
     with phase("remove the services and the cached image"):
@@ -90,8 +91,8 @@ def test_lost_registry(cluster: Cluster, procedure: Procedure) -> None:
 
     with expecting((), message("the service is restored, but its tasks are rejected for the missing image")) as seen:
         procedure.restore(cluster, backup)
-        seen.append(images.wait_for_missing_image_error(cluster, manager, "web"))
+        seen.append(node_images.wait_for_missing_image_error(cluster, manager, "web"))
 
     with expecting((), message("the service starts by itself once the image is pushed again")) as seen:
-        images.publish(registry)
+        node_images.publish(registry)
         seen.append(services.wait_for_placement(cluster, manager, "web", RUNNING, bool))

@@ -5,11 +5,12 @@ from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.base.waiting import try_wait
 from swarmdrill._internal.lab.faults.engines import kill_engines
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.workload import prepared_tasks, services
+from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import create_network
 from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.observe.assertions import expect, expecting
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support import prepared_tasks
 
 # Long enough to kill the engine before the task starts.
 RESTART_DELAY = 30

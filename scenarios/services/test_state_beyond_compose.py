@@ -9,7 +9,6 @@ from swarmdrill._internal.lab.workload.objects import create_network, label_node
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.members import membership
 from swarmdrill._internal.observe.assertions import expect, expecting
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import (
     read_cluster_state,
     read_healthy_state,
@@ -18,6 +17,7 @@ from swarmdrill._internal.observe.state import (
 )
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
 
 BY_COMMAND = {"secret/canary", "config/canary", "service/canary", "network/backbone"}
 

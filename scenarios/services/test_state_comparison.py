@@ -13,10 +13,10 @@ from swarmdrill._internal.lab.workload.canaries import Canaries
 from swarmdrill._internal.lab.workload.objects import label_node
 from swarmdrill._internal.members import membership, pki
 from swarmdrill._internal.observe.assertions import expect, expecting, require
-from swarmdrill._internal.observe.comparison import planted_losses
-from swarmdrill._internal.observe.refusals import expect_refusal
 from swarmdrill._internal.observe.state import read_cluster_state
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support import planted_losses
+from swarmdrill._internal.scenario_support.refusals import expect_refusal
 
 
 @scenario(

@@ -23,11 +23,11 @@ from swarmdrill._internal.observe.assertions import (
     require,
     treat_crash_as_failure,
 )
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.recovery.timing import record_stale_interface_verdict, time_recovery
 from swarmdrill._internal.observe.state import ClusterState, read_healthy_state, summarize_changes, wait_for_same_state
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.recovery_timing import record_stale_interface_verdict, time_recovery
 
 Choose = Callable[[str], upgrade.EngineChange]
 

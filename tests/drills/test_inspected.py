@@ -24,7 +24,7 @@ from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObje
 from swarmdrill._internal.backup.inspector.source import read_backup
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import join_messages, message, quoted
-from swarmdrill._internal.cli.backups.formatting import format_backup_set
+from swarmdrill._internal.cli.verify.formatting import format_backup_set
 from swarmdrill._internal.lab.swarm import formation
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.engine import Engine
@@ -45,8 +45,8 @@ from swarmdrill._internal.members import autolock, membership, pki
 from swarmdrill._internal.observe.assertions import expect
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.object_listing import COMPARED_KINDS
-from swarmdrill._internal.procedures.unlocking import UnlockingSteps
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
+from swarmdrill._internal.scenario_support.unlocking import UnlockingSteps
 
 # These objects change by themselves while engines stop, so their versions are not compared.
 VOLATILE_KINDS = (ObjectKind.NODE, ObjectKind.NETWORK, ObjectKind.CLUSTER)

@@ -15,9 +15,9 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.example_stack import write_compose_file, write_index
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.sequences.lab_subject import SubjectFactory
-from swarmdrill._internal.procedures.sequences.search import search
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.scenario_support.sequences.lab_subject import SubjectFactory
+from swarmdrill._internal.scenario_support.sequences.search import search
 
 SHORTEST_SEQUENCE = ["back up", "change", "stop all", "restore", "start all"]
 

@@ -13,7 +13,7 @@ from fakes import ROOT
 from fakes.drilled.certified import write_drill
 from fakes.programs import script
 from nightly.composite_action import BASH, ActionRun, run_action
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 ACTION = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))
 GITLAB_JOB = yaml.safe_load((ROOT / "examples/ci/gitlab/certify.yml").read_text(encoding="utf-8"))["swarmdrill certify"]

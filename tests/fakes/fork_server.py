@@ -24,8 +24,8 @@ _STARTUP_VARIABLES = ("PYTHON", "LANG", "LC_", "TZ")
 _PLUGIN_PACKAGES = ("allure_pytest", "swarmdrill", "xdist")
 _PRELOADED = (
     *("pytest", "_pytest.junitxml", "pdb", "unittest", "jinja2", "allure_pytest.plugin", "xdist.plugin"),
-    *("swarmdrill._internal.pytestplugin.drill", "swarmdrill._internal.pytestplugin.reporting"),
-    *("swarmdrill._internal.cli.main", "swarmdrill._internal.cli.scenarios.drill"),
+    *("swarmdrill._internal.pytestplugin.scenario_run", "swarmdrill._internal.pytestplugin.reporting"),
+    *("swarmdrill._internal.cli.main", "swarmdrill._internal.cli.scenarios.scenarios"),
 )
 
 

@@ -3,14 +3,14 @@
 import random
 from collections.abc import Mapping, Sequence
 
+from raft_simulator.replica import Replica
+from raft_simulator.replicated_log import Entry, ReplicatedLog
+from raft_simulator.simulated_cluster import SimulatedCluster, SimulationTiming
 from swarmdrill._internal.backup.raft.model import LogPosition
-from swarmdrill._internal.backup.raft.replica import Replica
-from swarmdrill._internal.backup.raft.replicated_log import Entry, ReplicatedLog
-from swarmdrill._internal.backup.raft.simulated_cluster import SimulatedCluster, SimulationTiming
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.procedures.sequences.actions import Action
-from swarmdrill._internal.procedures.sequences.expected_state import LeaderState
+from swarmdrill._internal.scenario_support.sequences.actions import Action
+from swarmdrill._internal.scenario_support.sequences.expected_state import LeaderState
 
 # Write a few entries after each election, as dockerd does.
 CONDITIONS = SimulationTiming(write_count=3, timeout_seconds=10_000)

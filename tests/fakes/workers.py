@@ -11,7 +11,7 @@ from xdist.remote import Producer
 from xdist.scheduler import LoadScheduling
 
 from swarmdrill._internal.pytestplugin.xdist.scheduler import UnitScheduling
-from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
+from swarmdrill._internal.reports.shards.grouping import ScenarioEstimate
 
 
 @dataclass(eq=False)

@@ -20,7 +20,7 @@ from swarmdrill._internal.base.directories import prepare_state_directory
 @pytest.mark.nightly
 @pytest.mark.parametrize(("managers", "workers"), [(1, 1), (5, 0)])
 def test_drill_passes_with_other_lab_sizes(product: Product, managers: int, workers: int) -> None:
-    run = product.drill(str(DRILLS / "test_quick.py"), f"--managers={managers}", f"--workers={workers}")
+    run = product.scenarios(str(DRILLS / "test_quick.py"), f"--managers={managers}", f"--workers={workers}")
     assert run.wait() == 0, run.text()
     assert leftovers(run.lab) == {}
 
@@ -43,7 +43,7 @@ def test_bare_vagrant_up_then_reuse(product: Product) -> None:
     assert product.swarmdrill("ssh", "manager2", "--", "hostname").stdout == "manager2\n"
 
     inspected = DRILLS / "test_inspected.py::test_inspected_backup[with snapshots]"
-    run = product.drill(str(DRILLS / "test_quick.py"), str(DRILLS / "test_lists.py"), str(inspected), "--reuse")
+    run = product.scenarios(str(DRILLS / "test_quick.py"), str(DRILLS / "test_lists.py"), str(inspected), "--reuse")
     assert run.wait() == 0, run.text()
     # The drill used the existing lab, and left it running.
     assert "boot" not in run.text()
@@ -58,13 +58,13 @@ def test_bare_vagrant_up_then_reuse(product: Product) -> None:
 @pytest.mark.parametrize("engine", ["20.10.24", "26.1.5", "28.5.2"])
 def test_inspected_backup_matches_a_swarm_with_history(product: Product, engine: str) -> None:
     scenario = f"{DRILLS / 'test_inspected.py'}::test_inspected_life"
-    run = product.drill(scenario, f"--engine={engine}")
+    run = product.scenarios(scenario, f"--engine={engine}")
     assert run.wait() == 0, run.text()
 
 
 @pytest.mark.nightly
 def test_an_intermediate_ca_and_an_empty_task_store_are_usable(product: Product) -> None:
-    run = product.drill(f"{DRILLS / 'test_inspected.py'}::test_inspected_unusual")
+    run = product.scenarios(f"{DRILLS / 'test_inspected.py'}::test_inspected_unusual")
     assert run.wait() == 0, run.text()
 
 
@@ -86,7 +86,7 @@ def test_keep_failed_keeps_the_lab(product: Product, private_state_dir: Path, tm
     """With --keep=failed, a failed scenario's lab remains until `down` removes it."""
     secrets = tmp_path / "secrets.json"  # required by test_leaking.py, a scenario that fails on purpose
     state_option = f"--state-dir={private_state_dir}"
-    run = product.drill(str(DRILLS / "test_leaking.py"), "--keep=failed", state_option, SECRETS_FILE=str(secrets))
+    run = product.scenarios(str(DRILLS / "test_leaking.py"), "--keep=failed", state_option, SECRETS_FILE=str(secrets))
     assert run.wait() == 1
     assert {"machines", "directories"} <= leftovers(run.lab, private_state_dir / "labs").keys()
     assert f"{run.lab}" in product.swarmdrill("status", state_option).stdout

@@ -46,7 +46,7 @@ def in_teardown(run: Run) -> None:
 def test_signal_leaves_nothing_behind(
     product: Product, signum: signal.Signals, wait_for_moment: Callable[[Run], None]
 ) -> None:
-    run = product.drill(QUICK_SCENARIOS, "-k", "restart" if wait_for_moment is in_scenario else "leader")
+    run = product.scenarios(QUICK_SCENARIOS, "-k", "restart" if wait_for_moment is in_scenario else "leader")
     wait_for_moment(run)
     run.signal(signum)
     assert run.wait() != 0
@@ -72,7 +72,7 @@ def test_ctrl_c_lets_make_drill_take_its_lab_down(product: Product) -> None:
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGKILL], ids=lambda signum: signum.name)
 def test_signal_during_a_machine_exchange_leaves_nothing(product: Product, signum: signal.Signals) -> None:
     """The container may be gone or new at that moment. Its volume outlives containers and must be removed too."""
-    run = product.drill(str(DRILLS / "test_exchange.py"), "-k", "exchange")
+    run = product.scenarios(str(DRILLS / "test_exchange.py"), "-k", "exchange")
     run.wait_for("CommandFinished", command="systemctl stop docker")
     run.signal(signum)
     assert run.wait() != 0
@@ -83,7 +83,7 @@ def test_signal_during_a_machine_exchange_leaves_nothing(product: Product, signu
 @pytest.mark.nightly
 def test_a_killed_worker_leaves_nothing(product: Product) -> None:
     """With -n, the controller removes a killed worker's lab before it exits."""
-    run = product.drill(QUICK_SCENARIOS, "-n", "1", "--max-worker-restart=0")
+    run = product.scenarios(QUICK_SCENARIOS, "-n", "1", "--max-worker-restart=0")
     run.wait_for("CommandFinished", worker="gw0", command="systemctl start docker")
     worker_pid = run.children()[0]
     lab = f"run-{worker_pid}"
@@ -124,7 +124,7 @@ def test_a_build_that_was_killed_leaves_nothing(
 ) -> None:
     """No scratch directory, mount or build process remains, and nothing else is removed."""
     # No other test uses this client package, so the image is never cached and must be built.
-    run = product.drill(QUICK_SCENARIOS, "--client=cowsay")
+    run = product.scenarios(QUICK_SCENARIOS, "--client=cowsay")
     run.wait_until(lambda: any(_mounts_shared_memory(pid) for pid in _build_pids()), "a build that mounts /dev/shm")
     run.signal(signum)
     assert run.wait() != 0

@@ -84,7 +84,7 @@ def test_a_half_written_box_is_built_again(product: Product, default_box: box.Bo
     default_box.directory.mkdir()
     shutil.copy(aside / "vmlinuz", default_box.directory)
     try:
-        run = product.drill(QUICK)
+        run = product.scenarios(QUICK)
         run.wait_for("StepStarted", title="build the box")
         assert not default_box.directory.exists()
         run.signal(signal.SIGINT)

@@ -9,8 +9,8 @@ import pytest
 from product.booted import booted_cluster
 from product.checkout import PROVIDER, ROOT
 from product.database_images import require
+from swarmdrill._internal.execution.prerequisites import install_packages
 from swarmdrill._internal.lab.servers.units import upload
-from swarmdrill._internal.pipeline.execution.prerequisites import install_packages
 
 pytestmark = [
     pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines"),

@@ -91,7 +91,7 @@ def test_lab_of_another_run_is_left_alone(product: Product) -> None:
 @pytest.mark.skipif(PROVIDER != "docker", reason="virtual machines have what containers lack")
 def test_scenario_needing_a_missing_capability_is_skipped_with_the_reason(product: Product) -> None:
     """No lab boots and nothing breaks, but a run in which everything was skipped still does not exit with 0."""
-    run = product.drill(str(ROOT / "scenarios" / "backup" / "test_power_loss.py"))
+    run = product.scenarios(str(ROOT / "scenarios" / "backup" / "test_power_loss.py"))
     assert run.wait() == pytest.ExitCode.NO_TESTS_COLLECTED, run.text()
     assert "nothing was drilled: every scenario was skipped" in run.text()
     assert "skipped: provider docker has no snapshots" in run.text()

@@ -17,7 +17,7 @@ from product.running import Product
 
 def test_broken_lab_is_reported_and_replaced(product: Product) -> None:
     """A scenario that kills or partitions a machine is broken, not failed. The next one passes on a new lab."""
-    run = product.drill(str(DRILLS / "test_broken_lab.py"))
+    run = product.scenarios(str(DRILLS / "test_broken_lab.py"))
     assert run.wait() == 1
     text = run.text()
     assert re.search(r"! Kill a machine +[\d.]+ s  broken", text), text
@@ -36,7 +36,7 @@ def test_broken_lab_is_reported_and_replaced(product: Product) -> None:
 @pytest.mark.skipif(PROVIDER != "docker", reason="virtual machines are not exchanged")
 def test_lab_is_not_reused_after_a_machine_was_exchanged(product: Product) -> None:
     """A scenario swaps a node's container but keeps its state. The next scenario gets a new lab; both are removed."""
-    run = product.drill(str(DRILLS / "test_exchange.py"))
+    run = product.scenarios(str(DRILLS / "test_exchange.py"))
     assert run.wait() == 0, run.text()
     assert run.text().count("✓ boot three managers") == 2
     assert leftovers(run.lab) == {}
@@ -46,7 +46,7 @@ def test_lab_is_not_reused_after_a_machine_was_exchanged(product: Product) -> No
 @pytest.mark.nightly
 def test_scenario_fails_if_managers_do_not_have_their_backups_state(product: Product) -> None:
     """The scenario skips its restore. It runs to its end, where the comparison with the backups fails it."""
-    run = product.drill(str(DRILLS / "test_not_restored.py"))
+    run = product.scenarios(str(DRILLS / "test_not_restored.py"))
     assert run.wait() == 1
     text = run.text()
     assert re.search(r"=+ 1 failed in", text), text
@@ -57,7 +57,7 @@ def test_scenario_fails_if_managers_do_not_have_their_backups_state(product: Pro
 @pytest.mark.nightly
 def test_parallel_and_serial_runs_give_the_same_results(product: Product) -> None:
     """The report data must be equal except for times and worker names."""
-    serial, parallel = (product.drill(str(DRILLS / "test_quick.py"), *options) for options in ([], ["-n", "2"]))
+    serial, parallel = (product.scenarios(str(DRILLS / "test_quick.py"), *options) for options in ([], ["-n", "2"]))
     assert serial.wait() == 0, f"{serial.text()}\n{parallel.text()}"
     assert parallel.wait() == 0, f"{serial.text()}\n{parallel.text()}"
     serial_results = sorted(map(_normalize, _allure_results(serial.reports)))
@@ -72,7 +72,7 @@ def test_parallel_and_serial_runs_give_the_same_results(product: Product) -> Non
 def test_no_secret_is_written(product: Product, tmp_path: Path) -> None:
     """The scenario shows and asserts on join tokens, the unlock key and a private key. No artefact may have them."""
     secrets_file = tmp_path / "secrets.json"
-    run = product.drill(str(DRILLS / "test_leaking.py"), SECRETS_FILE=str(secrets_file))
+    run = product.scenarios(str(DRILLS / "test_leaking.py"), SECRETS_FILE=str(secrets_file))
     assert run.wait() == 1
     secrets = json.loads(secrets_file.read_text())
     # The needles are the parts of the secrets to search for.

@@ -78,7 +78,7 @@ def find_failures(wheel: Path, installed: Installed) -> list[str]:
         "--version": (0, installed.swarmdrill("--version")),
         "status": (0, installed.swarmdrill("status")),
         "doctor": (1, installed.swarmdrill("doctor")),  # 1 if this host lacks a requirement
-        "drill": (0, installed.swarmdrill("drill", "--collect-only", "-q")),
+        "scenarios": (0, installed.swarmdrill("scenarios", "--collect-only", "-q")),
         "modules": (0, import_every_module(wheel, installed)),
         "pytest": (0, run(installed.python, "-m", "pytest", "-p", "no:cacheprovider", cwd=user_project)),
     }

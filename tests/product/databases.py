@@ -10,12 +10,12 @@ from contextlib import contextmanager
 from dataclasses import asdict, replace
 from pathlib import Path
 
-from swarmdrill._internal.pipeline.data.databases import agent
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import ROW, CopyReport, Reading, Target
-from swarmdrill._internal.pipeline.data.databases.object_comparison import compare_objects
-from swarmdrill._internal.pipeline.data.databases.remote import parse_reply
-from swarmdrill._internal.pipeline.data.databases.row_details import find_changed_columns
-from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
+from swarmdrill._internal import agent
+from swarmdrill._internal.agent.protocol import ROW, CopyReport, Reading, Target
+from swarmdrill._internal.data.databases.object_comparison import compare_objects
+from swarmdrill._internal.data.databases.remote import parse_reply
+from swarmdrill._internal.data.databases.row_details import find_changed_columns
+from swarmdrill._internal.data.databases.snapshots import Snapshot
 
 # The container's own address, on its loopback interface. Servers treat clients from it as remote.
 ADDRESS = "192.0.2.1"

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from product.checkout import ROOT
-from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines, is_harmless
+from swarmdrill._internal.execution.error_lines import find_error_lines, is_harmless
 
 SCRIPT = ROOT / "examples" / "recipes" / "service-data.sh"
 PAGE = (ROOT / "docs" / "recipes.md").read_text(encoding="utf-8")

@@ -22,7 +22,7 @@ def path_without(directory: Path, *missing: str) -> str:
 
 
 def assert_refused(product: Product, message: str, *arguments: str, **environment: str) -> None:
-    run = product.drill(QUICK, *arguments, **environment)
+    run = product.scenarios(QUICK, *arguments, **environment)
     assert run.wait() == USAGE, run.text()
     lines = [line for line in run.text().splitlines() if message in line]
     assert len(lines) == 1, run.text()

@@ -122,7 +122,7 @@ class Product:
     tmp_path: Path
     runs: list[Run] = field(default_factory=list)
 
-    def drill(self, *arguments: str, **environment: str) -> Run:
+    def scenarios(self, *arguments: str, **environment: str) -> Run:
         """Start pytest without waiting for it."""
         reports = self._reports()
         command = [str(BIN / "pytest"), "-p", "no:cacheprovider", f"--reports-dir={reports}", f"--provider={PROVIDER}"]
@@ -132,9 +132,9 @@ class Product:
         return self.tmp_path / f"reports{len(self.runs)}"
 
     def make_drill(self, scenario: str) -> Run:
-        """Start `make drill` for one scenario, in one process, without waiting for it."""
+        """Start `make scenarios` for one scenario, in one process, without waiting for it."""
         arguments = shlex.join([f"--scenario={scenario}", f"--reports-dir={self._reports()}", "-p", "no:cacheprovider"])
-        return self._start(["make", "drill", "N=0", f"PROVIDER={PROVIDER}", f"ARGS={arguments}"], {})
+        return self._start(["make", "scenarios", "N=0", f"PROVIDER={PROVIDER}", f"ARGS={arguments}"], {})
 
     def up(self) -> Run:
         """Start `swarmdrill up` without waiting for it."""

@@ -38,25 +38,27 @@ _SLOW_MODULES = (
     # Simulations and generated inputs.
     "backup/inspector/test_any_input.py",
     "backup/inspector/test_large_backups.py",
-    "backup/raft/test_simulation.py",
+    "raft_simulator/test_simulation.py",
     "commands/*/test_whole_*",
     "commands/certify/test_database_fault_drill.py",
     "commands/certify/test_retry.py",
     "commands/certify/test_verdict_inputs.py",
     "commands/test_verdict_scope.py",
-    "procedures/sequences/*",
+    "scenario_support/sequences/*",
     "scenarios/test_*worlds*",
     "training/*",
     # Whole commands.
-    "cli/backups/*",
+    "cli/verify/*",
     "cli/certify/*",
     "cli/results/*",
     # Reports of many runs, and the tools that collect those runs.
     "bench/*",
     "nightly/*",
+    "claims_pages/*",
     "reports/claims/*",
     "reports/export/*",
-    "reports/fleet/*",
+    "reports/shards/*",
+    "reports/history/*",
     "reports/results/*",
     # Rules that read the whole repository.
     "cli/host/test_state_removal.py",
@@ -159,8 +161,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @cache
 def _mentions_sessions(module: Path) -> bool:
-    """Whether a module can have tests with the marker `session`. All tests of released names get it."""
-    return module.is_relative_to(Path(__file__).with_name("compat")) or b"mark.session" in module.read_bytes()
+    """Whether a module can have tests with the marker `session`."""
+    return b"mark.session" in module.read_bytes()
 
 
 @cache

@@ -19,7 +19,7 @@ CHOOSES_HOST = ("lab.machines.hosts",)
 # These packages write to a terminal or a CI system.
 WRITES_OUTPUT = ("reports", "pytestplugin")
 # These parts of `reports` only handle stored results and other hosts.
-WRITES_NO_OUTPUT = ("reports.fleet.", "reports.results.")
+WRITES_NO_OUTPUT = ("reports.shards.", "reports.results.")
 # Modules that provide the local host's defaults.
 LOCAL_DEFAULTS = ("swarmdrill._internal.host.client", "swarmdrill._internal.host.address")
 # The function that returns the local host.

@@ -14,7 +14,7 @@ def reading_backups_at(now: datetime) -> Iterator[None]:
     """Fix the clock of `diff`, `inspect` and `verify`, so that a stored backup neither ages nor expires."""
     with ExitStack() as patches:
         for module in ("diff", "inspect", "reading", "verify"):
-            clock = patches.enter_context(patch(f"swarmdrill._internal.cli.backups.{module}.datetime", wraps=datetime))
+            clock = patches.enter_context(patch(f"swarmdrill._internal.cli.verify.{module}.datetime", wraps=datetime))
             clock.now.return_value = now
         yield
 

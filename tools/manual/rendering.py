@@ -24,8 +24,8 @@ from swarmdrill._internal.commands.verify.drill.verdict import judge_restore
 from swarmdrill._internal.judge.causes import arrange_findings
 from swarmdrill._internal.judge.recording import Recording, read_recordings
 from swarmdrill._internal.pipeline.outcome import StoredReason
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
 from swarmdrill._internal.reports.answer import Answer, Style
+from swarmdrill._internal.request.drill_file import Disaster
 
 OMITTED = "..."
 STYLE = Style(width=100)

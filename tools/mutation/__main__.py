@@ -11,10 +11,10 @@ from mutation.mutant import OUTPUT_DIRECTORY, RESULTS, RESULTS_FILE, SAMPLE, SAM
 from mutation.sampling import draw_sample
 
 SOURCE = Path("harness/swarmdrill/_internal")
-PACKAGES = ("judge", "pipeline/data", "pipeline/faults", "commands/verify", "commands/upgrade")
+PACKAGES = ("judge", "data", "commands/certify/faults", "commands/verify", "commands/upgrade")
 PRESENTATION = ("upgrade/report/*.py", "verify/metrics.py", "verify/drill/report.py")  # these only show a verdict
 ON_NODES = ("databases/agent/*.py",)  # tested on real servers, in tests/lab
-TESTS = [f"tests/unit/{each}" for each in ("judge", "pipeline", "commands", "observe", "cli/backups", "cli/certify")]
+TESTS = [f"tests/unit/{each}" for each in ("judge", "pipeline", "commands", "observe", "cli/verify", "cli/certify")]
 
 
 def main() -> int:

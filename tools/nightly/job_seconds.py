@@ -6,7 +6,7 @@ from statistics import median
 
 from nightly.upgrades import plans, record
 from swarmdrill._internal.commands.upgrade.outcome import Decision
-from swarmdrill._internal.reports.fleet.job_durations import JOB_DURATIONS_FILE
+from swarmdrill._internal.reports.shards.job_durations import JOB_DURATIONS_FILE
 
 # From one run of examples/procedures/document on two cores: 139 s with one disaster, and 272 s with three at once.
 _CERTIFY = {"first lab": 139, "further lab": 67}

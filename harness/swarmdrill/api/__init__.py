@@ -88,7 +88,6 @@ from swarmdrill._internal.lab.workload.services import (
 )
 from swarmdrill._internal.lab.workload.stack import Stack, StackView
 from swarmdrill._internal.lab.workload.tasks import served_page
-from swarmdrill._internal.lab.workload.volumes import create_volume, remove_volume, volumes
 from swarmdrill._internal.members.membership import demote, leave as leave_swarm, promote, remove as remove_node
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.raft_logs import (
@@ -99,8 +98,6 @@ from swarmdrill._internal.observe.raft_logs import (
     read_raft_log,
     wait_for_replicated_log,
 )
-from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.recovery.timing import UnlockCallback
 from swarmdrill._internal.observe.state import read_healthy_state, summarize_changes, wait_for_same_state
 from swarmdrill._internal.observe.state_markers import (
     ManagerState,
@@ -111,11 +108,14 @@ from swarmdrill._internal.observe.state_markers import (
 )
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure, numbered_step
 from swarmdrill._internal.procedures.interface import Procedure, Restoration
-from swarmdrill._internal.procedures.listings import show_configs, show_file, show_stacks
-from swarmdrill._internal.procedures.log_history import LogHistory
 from swarmdrill._internal.procedures.steps import DocumentSteps, Steps, StepsAround
-from swarmdrill._internal.procedures.unlocking import UnlockingSteps
 from swarmdrill._internal.pytestplugin.markers import Severity, Shape, case, scenario
+from swarmdrill._internal.scenario_support.availability_probe import AvailabilityProbe
+from swarmdrill._internal.scenario_support.listings import show_configs, show_file, show_stacks
+from swarmdrill._internal.scenario_support.log_history import LogHistory
+from swarmdrill._internal.scenario_support.recovery_timing import UnlockCallback
+from swarmdrill._internal.scenario_support.unlocking import UnlockingSteps
+from swarmdrill._internal.scenario_support.volumes import create_volume, remove_volume, volumes
 
 __all__ = [  # noqa: RUF022  (grouped as in the reference)
     # Scenarios

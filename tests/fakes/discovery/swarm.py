@@ -18,7 +18,8 @@ from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload import probes
 from swarmdrill._internal.lab.workload.stuck_networks import CLEANUP_SCRIPT
-from swarmdrill._internal.observe.recovery import gossip, rejections, timing
+from swarmdrill._internal.observe.recovery import gossip, rejections
+from swarmdrill._internal.scenario_support import recovery_timing
 
 # Whether the first machine sees the second machine's task.
 Sees = Callable[[str, str], bool]
@@ -139,7 +140,7 @@ class DiscoverySwarm:
 def install_shared_clock(monkeypatch: pytest.MonkeyPatch) -> FakeClock:
     """Put waits, trace events and recovery timing on one fake clock, and return it."""
     fake = clock.install_fake_clock(monkeypatch)
-    for module in (trace, probes, rejections, timing):
+    for module in (trace, probes, rejections, recovery_timing):
         monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: fake.now))
     monkeypatch.setattr(gossip, "RANDOM_SOURCE", random.Random(1))
     return fake

@@ -6,7 +6,7 @@ import swarmdrill
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.trace import phase
-from swarmdrill._internal.pytestplugin import drill, preflight
+from swarmdrill._internal.pytestplugin import preflight, scenario_run
 from swarmdrill._internal.reports.allure import page
 
 pytest_plugins = ("swarmdrill._internal.pytestplugin.hooks",)
@@ -35,9 +35,9 @@ def prepare_engines(_, versions):
 
 
 preflight.prepare_engines = prepare_engines
-drill.removal.remove_dead_labs = do_nothing
+scenario_run.removal.remove_dead_labs = do_nothing
 # Asking Git for it would take an eighth of the session's time.
 swarmdrill._version = lambda: "0.1"
-drill.check_host = fake_check_host
+scenario_run.check_host = fake_check_host
 page.generate = no_report
 page.preload_generator = lambda: None

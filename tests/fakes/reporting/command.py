@@ -79,7 +79,7 @@ from pathlib import Path
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.cli.main import main
 locations.scenarios_directory = lambda: Path(sys.argv[1])
-sys.exit(main(["drill", *sys.argv[2:]]))
+sys.exit(main(["scenarios", *sys.argv[2:]]))
 """
 
 
@@ -94,7 +94,7 @@ def make_project(tmp_path: Path) -> Path:
     return project
 
 
-def drill(
+def run_scenarios(
     project: Path, *arguments: str, catalogue: Path | None = None, **environment: str
 ) -> "subprocess.CompletedProcess[str]":
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(("PYTEST_", "SWARMDRILL_", "GITHUB_"))}

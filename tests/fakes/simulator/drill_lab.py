@@ -22,10 +22,10 @@ from fakes.simulator.simulation import Simulation
 from fakes.verdict_checks.patches import simulated_environment
 from swarmdrill._internal.base import waiting
 from swarmdrill._internal.base.waiting import Clock
+from swarmdrill._internal.data import long_work
+from swarmdrill._internal.data.handover import gates, watch
 from swarmdrill._internal.lab.machines.plan import Node
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.pipeline.data import long_work
-from swarmdrill._internal.pipeline.data.handover import gates, watch
 
 CLIENT = Node("client", "client", "10.213.0.9")
 

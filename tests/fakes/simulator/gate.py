@@ -1,6 +1,6 @@
 """A machine's gate, which holds starting tasks and the restore's programs until the product's watch releases them.
 
-The real one is tested in tests/programs/pipeline/test_gate.py.
+The real one is tested in tests/programs/agent/test_gate.py.
 """
 
 from collections.abc import Callable, Iterator
@@ -10,14 +10,14 @@ from fakes.simulator.daemon import Container
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.orchestrator import SERVICE
 from fakes.simulator.simulation import Simulation
-from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.data.databases.agent.gate_protocol import (
+from swarmdrill._internal.agent.gate_protocol import (
     GateCommand,
     GateRequest,
     GateStatus,
     GateTask,
 )
-from swarmdrill._internal.pipeline.data.handover.gates import Gate
+from swarmdrill._internal.data.handover.gates import Gate
+from swarmdrill._internal.lab.swarm.machine import Machine
 
 _WITHOUT_CONNECTION = (MachineFailure.UNREACHABLE, MachineFailure.HANGS)
 

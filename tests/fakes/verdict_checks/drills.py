@@ -8,10 +8,10 @@ from fakes.verdict_checks.runner import ScenarioCase
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.lab.workload import probes
 from swarmdrill._internal.members import upgrade
-from swarmdrill._internal.observe.recovery import timing
+from swarmdrill._internal.scenario_support import recovery_timing
 
 # These modules time a recovery.
-TIMERS = (trace, probes, timing)
+TIMERS = (trace, probes, recovery_timing)
 
 DRILLS: Mapping[str, ScenarioCase] = {
     "full flow": ScenarioCase("restore/test_full_flow", "test_full_flow"),

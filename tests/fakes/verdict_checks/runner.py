@@ -1,4 +1,4 @@
-"""Runs a scenario function on the simulated swarm, and judges it as `pytestplugin.drill` does."""
+"""Runs a scenario function on the simulated swarm, and judges it as `pytestplugin.scenario_run` does."""
 
 import importlib.util
 import inspect
@@ -123,7 +123,7 @@ class ScenarioCase:
         )
 
     def _judgement(self, scenario: Callable[..., None], cluster: Cluster) -> Judgement:
-        """Create the judgement as `pytestplugin.drill` does."""
+        """Create the judgement as `pytestplugin.scenario_run` does."""
         about = scenario_info_of_function(scenario)
         judgement = (
             Judgement(self.engine, declared_claims=about.claims, claims_to_check=about.claims)

@@ -9,12 +9,12 @@ from typing import Any
 from swarmdrill._internal.base.errors import ClaimRefuted, ClaimUnexpectedlyHeld, is_unmet_expectation
 from swarmdrill._internal.base.messages import Message, message, message_from_error
 from swarmdrill._internal.observe import assertions, raft_logs
-from swarmdrill._internal.observe.recovery import availability_probe, timing
 from swarmdrill._internal.procedures import copy_checks
+from swarmdrill._internal.scenario_support import availability_probe, recovery_timing
 
 NAMES = ("expect", "expecting", "require")
 # Helper modules that give verdicts on behalf of scenarios.
-MODULES = (raft_logs, timing, availability_probe, copy_checks)
+MODULES = (raft_logs, recovery_timing, availability_probe, copy_checks)
 
 
 @dataclass

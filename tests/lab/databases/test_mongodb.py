@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 
 from product.databases import changed_columns, differences, findings
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import Account
+from swarmdrill._internal.agent.protocol import Account
 
 DOCUMENTS = """
 db.orders.insertMany(Array.from({length: 1200}, (_, n) => ({n: n, note: 'é\\n' + n})));

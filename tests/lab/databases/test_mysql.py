@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from product.databases import changed_columns, differences, docker, findings
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import Account
+from swarmdrill._internal.agent.protocol import Account
 
 SHOP = {"MARIADB_DATABASE": "shop", "MARIADB_USER": "shop", "MARIADB_PASSWORD": "it's \\secret"}
 SCHEMA = r"""

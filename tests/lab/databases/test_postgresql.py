@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from product.databases import changed_columns, compare, differences, docker, findings
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import Account
+from swarmdrill._internal.agent.protocol import Account
 
 SCHEMA = r"""
 CREATE ROLE clerk LOGIN PASSWORD 'x'; CREATE ROLE reader; GRANT reader TO clerk; ALTER ROLE clerk SET work_mem = '8MB';

@@ -5,8 +5,8 @@ import time
 import pytest
 
 from product.databases import as_snapshot, compare, differences, findings, wait_for
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import OTHER_SERVERS, ROW
-from swarmdrill._internal.pipeline.data.databases.row_details import count_differing_keys
+from swarmdrill._internal.agent.protocol import OTHER_SERVERS, ROW
+from swarmdrill._internal.data.databases.row_details import count_differing_keys
 
 KEYS = r"""
 SET "odd \"key\"\xff\n" "a,b\x00"

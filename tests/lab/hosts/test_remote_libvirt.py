@@ -30,7 +30,7 @@ def test_full_flow_passes_on_remote_virtual_machines(product: Product) -> None:
         fleet.run_script(HOST, "mkdir -p /dev/net && mknod -m 666 /dev/net/tun c 10 200")
 
         reports = product.tmp_path / "there"
-        for argv in (("hosts", "setup"), ("drill", "--scenario=full-flow", f"--reports-dir={reports}")):
+        for argv in (("hosts", "setup"), ("scenarios", "--scenario=full-flow", f"--reports-dir={reports}")):
             run = swarmdrill(*argv)
             assert run.wait() == ExitStatus.GOOD, run.text()
         (stored,) = map(read_run, reports.glob("results/*.json"))

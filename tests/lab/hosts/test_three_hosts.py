@@ -49,7 +49,7 @@ def fleet() -> Iterator[Fleet]:
 def start_drill(product: Product, hosts_option: str, *scenarios: str) -> Run:
     """Start `swarmdrill scenarios` on the scenarios with its own reports directory, and return the run."""
     reports = f"--reports-dir={product.tmp_path}/reports{len(product.runs)}"
-    return product.start("drill", hosts_option, reports, *(f"--scenario={each}" for each in scenarios))
+    return product.start("scenarios", hosts_option, reports, *(f"--scenario={each}" for each in scenarios))
 
 
 def assert_each_passed_once(run: Run, *scenarios: str) -> StoredRun:
@@ -155,7 +155,7 @@ def test_cancelled_run_cleans_up_and_prints_no_traceback(product: Product, fleet
 
 def test_engine_logs_of_a_broken_lab_are_exported(product: Product, fleet: Fleet) -> None:
     reports = f"--reports-dir={product.tmp_path}/reports0"
-    run = product.start("drill", fleet.hosts_option(FULL), reports, "--scenario=full-flow", "--export=failed", "-v")
+    run = product.start("scenarios", fleet.hosts_option(FULL), reports, "--scenario=full-flow", "--export=failed", "-v")
     run.wait_until(lambda: "as stack test" in run.text(), "a stack")
     fleet.run_script(FULL, "docker kill $(docker ps -qf name=manager3)")
     assert run.wait() == ExitStatus.LAB_BROKE, run.text()

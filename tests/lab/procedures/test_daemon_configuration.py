@@ -55,7 +55,7 @@ def write_drill(product: Product, root: str = DATA_ROOT, **overrides: object) ->
 
 def test_scenarios_pass_before_and_after_a_reset(product: Product) -> None:
     process = run_with_daemon_json(
-        product, "drill", "--engine=28.5.2", "--scenario=full-flow", "--scenario=restore-one[leader]", "-n0"
+        product, "scenarios", "--engine=28.5.2", "--scenario=full-flow", "--scenario=restore-one[leader]", "-n0"
     )
     assert "2 passed" in process.stdout
     assert NOT_COVERED_NOTE in process.stderr

@@ -99,7 +99,7 @@ def test_engine_is_installed_from_the_repository_by_its_version_alone(product: P
         f"--engine={FAKE_VERSION}",
         f"--reports-dir={product.tmp_path}/reports",
     )
-    process = product.swarmdrill("drill", *options, seconds=TIMEOUT_SECONDS, **mirror)
+    process = product.swarmdrill("scenarios", *options, seconds=TIMEOUT_SECONDS, **mirror)
     assert process.returncode == 0, process.stdout + process.stderr
     (file,) = product.tmp_path.glob("reports/results/*.json")
     assert json.loads(file.read_bytes())["run"]["nodes"][FAKE_VERSION].startswith("sha256:")

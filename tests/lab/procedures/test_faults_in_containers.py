@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-PROGRAMS = files("swarmdrill._internal.pipeline") / "on_machines"
+PROGRAMS = files("swarmdrill._internal.execution") / "on_machines"
 HOST_PROGRAMS = [f"--volume={each}:{each}:ro" for each in ("/usr", "/bin", "/lib", "/lib64") if Path(each).exists()]
 BACKUP = "trap 'touch /out/trapped; exit 7' TERM; tail -f /etc/hostname > /out/archive"
 # A shell blocks signals while it starts a child. This one stays in that state.

@@ -12,7 +12,7 @@ import pytest
 
 from product.checkout import PROVIDER
 from product.host_programs import save_sleep_image
-from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
+from swarmdrill._internal.request.stacks.substitutes import STAND_IN_IMAGE
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
 

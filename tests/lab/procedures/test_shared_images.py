@@ -11,7 +11,7 @@ from io import BytesIO
 import pytest
 
 from product.checkout import PROVIDER
-from swarmdrill._internal.pipeline.execution.images.sharing import MIN_SAVED_BYTES
+from swarmdrill._internal.execution.images.sharing import MIN_SAVED_BYTES
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
 HOSTED_IMAGE = "registry.lab.test/web:1"

@@ -18,17 +18,6 @@ for name in ("O_DIRECTORY", "O_NOFOLLOW", "O_NONBLOCK", "O_CLOEXEC", "geteuid", 
 from swarmdrill._internal.cli.main import main
 sys.exit(main(sys.argv[1:]))
 """
-# An example from an earlier release's documentation, with the names of that release. It prints whether every backup
-# is good, and whether all belong to one swarm.
-RELEASED_EXAMPLE = """
-import sys
-from datetime import UTC, datetime
-from pathlib import Path
-from swarmdrill.backup import inspect, read_backup, together
-managers = read_backup(Path(sys.argv[1]))
-found = [inspect(each, datetime.now(UTC)) for each in managers]
-print(all(each.is_good for each in found), together(list(zip(managers, found))).of_one_swarm)
-"""
 
 
 def run_python(code: str, *arguments: object) -> "subprocess.CompletedProcess[str]":
@@ -41,9 +30,3 @@ def test_inspect_and_diff_work_without_posix(tmp_path: Path) -> None:
     assert (result.returncode, result.stderr) == (0, "")
     assert "nothing prevents a restore" in result.stdout
     assert run_python(CLI_WITHOUT_POSIX, "diff", backup, backup).returncode == 0
-
-
-def test_released_library_example_works(tmp_path: Path) -> None:
-    for number in (1, 2):
-        BackupBuilder(f"n{number}", first="n1", days=CERTIFICATE_DAYS).write_to(tmp_path / f"manager{number}")
-    assert run_python(RELEASED_EXAMPLE, tmp_path).stdout == "True True\n"

@@ -15,7 +15,7 @@ import pytest
 
 from swarmdrill._internal.base import locations
 
-PROGRAM = locations.INTERNAL_DIRECTORY / "pipeline" / "on_machines" / "ask-pages"
+PROGRAM = locations.INTERNAL_DIRECTORY / "execution" / "on_machines" / "ask-pages"
 # `ask(address, contains, equals, status, headers)` returns "good" or the problem. A `status` of None accepts any status
 # below 400, and "baseline" any below 500.
 ask = runpy.run_path(str(PROGRAM))["ask"]

@@ -12,9 +12,9 @@ import yaml
 from fakes import hosts
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.host import client
-from swarmdrill._internal.pipeline.stacks import resolved
-from swarmdrill._internal.pipeline.stacks.images import ImageSources
-from swarmdrill._internal.pipeline.stacks.substitutes import LabTraits, adapt, render
+from swarmdrill._internal.request.stacks import resolved
+from swarmdrill._internal.request.stacks.images import ImageSources
+from swarmdrill._internal.request.stacks.substitutes import LabTraits, adapt, render
 
 VARIABLES = {"WORD": "p$q", "COUNT": "2", "HOME": "/root"}
 # A stack with values that YAML or variable interpolation could alter in a rewrite.

@@ -24,8 +24,7 @@ from fakes.drilled.certified import write_drill
 from fakes.programs import python_script
 from nightly.composite_action import ActionRun
 from swarmdrill._internal.commands.certify.certificate import files
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.reports import owned_files
+from swarmdrill._internal.reports import owned_files, signature
 
 # The real command, with only setup and the lab faked. The fake runner passes the job's verdict in $FINDS.
 SWARMDRILL_SCRIPT = f"""

@@ -92,21 +92,12 @@ def test_make_alone_lists_every_target(checkout: Path) -> None:
     users, maintainers = (set(re.findall(r"^  (\S+)", part, re.M)) for part in output.split("To maintain"))
     assert users == {"help", "setup", "quickstart", "scenarios", "scenarios-vm", "report", "claims", "clean"}
     assert {"test", "nightly", "messages", "lock"} <= maintainers
-    assert not maintainers & {*users, "drill", "drill-vm", "catalogue"}
-
-
-@pytest.mark.parametrize(
-    ("old", "new"), [("drill", "scenarios"), ("drill-vm", "scenarios-vm"), ("catalogue", "messages")]
-)
-def test_earlier_name_of_a_target_does_the_same(checkout: Path, old: str, new: str) -> None:
-    status, calls, _ = run(checkout, "make", old, "ARGS=-v")
-    assert (status, len(calls)) == (0, 2)
-    assert run(checkout, "make", new, "ARGS=-v").calls == calls * 2
+    assert not maintainers & users
 
 
 def test_a_drill_sets_up_and_runs_the_scenarios(checkout: Path) -> None:
     """By default it runs as many clusters in parallel as this host can hold."""
-    result = run(checkout, "make", "drill")
+    result = run(checkout, "make", "scenarios")
     assert result.status == 0
     assert result.calls == [SETUP_CALL, "tox scenarios  SWARMDRILL_N=auto"]
 
@@ -139,12 +130,12 @@ def test_quickstart_falls_back_to_the_container_and_says_why(checkout: Path, var
 
 
 def test_settings_and_failures_pass_through_the_container(checkout: Path) -> None:
-    status, calls, _ = run(checkout, "make", "drill", "CONTAINER=yes", "N=3", FAIL="scenarios")
+    status, calls, _ = run(checkout, "make", "scenarios", "CONTAINER=yes", "N=3", FAIL="scenarios")
     assert status != 0
     assert calls == ["launcher --exec", SETUP_CALL, "tox scenarios  SWARMDRILL_N=3"]
 
 
-@pytest.mark.parametrize("words", [("setup", "CONTAINER=no"), ("setup", "PROVIDER=libvirt"), ("drill-vm",)])
+@pytest.mark.parametrize("words", [("setup", "CONTAINER=no"), ("setup", "PROVIDER=libvirt"), ("scenarios-vm",)])
 def test_container_is_not_used_when_refused_or_for_virtual_machines(checkout: Path, words: tuple[str, ...]) -> None:
     assert run(checkout, "make", *words, CANNOT_SERVE="No Vagrant.").calls[0] == SETUP_CALL
 
@@ -165,8 +156,8 @@ def test_check_runs_lint_types_and_unit_tests(checkout: Path) -> None:
 
 
 def test_claims_target_calls_tox(checkout: Path) -> None:
-    calls = run(checkout, "make", "claims", "ARGS=--docs").calls
-    assert calls == [SETUP_CALL, "tox claims -- --docs"]
+    calls = run(checkout, "make", "claims", "ARGS=--out=pages").calls
+    assert calls == [SETUP_CALL, "tox claims -- --out=pages"]
 
 
 def test_make_bench_passes_the_number_of_rounds(checkout: Path) -> None:
@@ -209,9 +200,8 @@ def test_environment_variables_are_not_treated_as_settings(checkout: Path) -> No
     assert tox_call == "tox scenarios  SWARMDRILL_N=auto"
 
 
-@pytest.mark.parametrize("target", ["scenarios", "drill"])
-def test_repeat_and_cluster_count_are_exported(checkout: Path, target: str) -> None:
-    _setup_call, tox_call = run(checkout, "make", target, "REPEAT=20", "N=3").calls
+def test_repeat_and_cluster_count_are_exported(checkout: Path) -> None:
+    _setup_call, tox_call = run(checkout, "make", "scenarios", "REPEAT=20", "N=3").calls
     assert tox_call == "tox scenarios  SWARMDRILL_N=3 SWARMDRILL_REPEAT=20"
 
 
@@ -223,7 +213,7 @@ def test_repeat_and_cluster_count_are_exported(checkout: Path, target: str) -> N
     ],
 )
 def test_make_drill_fails_if_setup_or_scenarios_fail(checkout: Path, fail: str, called: list[str]) -> None:
-    result = run(checkout, "make", "drill", FAIL=fail)
+    result = run(checkout, "make", "scenarios", FAIL=fail)
     assert result.status == 2
     assert result.calls == called
 

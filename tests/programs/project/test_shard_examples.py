@@ -24,7 +24,7 @@ sys.path[:0] = {[str(ROOT / "harness"), str(ROOT / "tests")]!r}
 from fakes.stored_runs import make_run, record, run_id
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import main
-from swarmdrill._internal.reports.fleet.partition import partition_digest
+from swarmdrill._internal.reports.shards.partition import partition_digest
 from swarmdrill._internal.reports.results.run_plan import ShardRecord
 from swarmdrill._internal.reports.results.records import write_run
 

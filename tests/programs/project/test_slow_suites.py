@@ -17,7 +17,7 @@ from nightly.sabotage.cases import cases as sabotage_cases
 from nightly.suites import MINUTES, read_suites
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.judge.faults.names import Fault
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
+from swarmdrill._internal.request.drill_file import Disaster
 
 CONFTEST = """
 from nightly.plugin import SlowSuite, add_options as pytest_addoption

@@ -18,12 +18,12 @@ from swarmdrill._internal.base.documents.text_file import MAX_BYTES
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.durations import parse_seconds
 from swarmdrill._internal.base.errors import UsageProblem
-from swarmdrill._internal.cli.backups import policy_check, unlock
 from swarmdrill._internal.cli.duration_options import parse_max_age
+from swarmdrill._internal.cli.verify import policy_check, unlock
 from swarmdrill._internal.lab.remote.inventory import load_remote_hosts
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import Targets, read_drill
-from swarmdrill._internal.reports.fleet.batch import read_profile
+from swarmdrill._internal.reports.shards.batch import read_profile
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import Targets, read_drill
 
 
 class Reader(NamedTuple):
@@ -55,7 +55,7 @@ READERS = {
     "compose": Reader(
         lambda file: read_compose(file, {}).ports()[0].first, "services:\n  a: {ports: ['81:80']}\n", expected=81
     ),
-    "drill": Reader(lambda file: read_drill(file).drill.restore[0].stdin, DRILL, expected="0042"),
+    "drill": Reader(lambda file: read_drill(file).spec.restore[0].stdin, DRILL, expected="0042"),
 }
 # Nine levels of nine aliases each, which expand to 9**9 values.
 ALIAS_BOMB = "a0: &a0 x\n"

@@ -29,7 +29,7 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.host import facts
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.reports import attempts
-from swarmdrill._internal.reports.fleet import batch
+from swarmdrill._internal.reports.shards import batch
 
 Capture = pytest.CaptureFixture[str]
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import engine_choice, engine_match, launcher
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.cli.upgrades import preflight
+from swarmdrill._internal.cli.upgrade import preflight
 from swarmdrill._internal.judge.reasons import DrillVerdict
 
 PACKAGE = "5:26.1.5-1~debian.12~bookworm"

@@ -48,11 +48,3 @@ def test_a_wrong_disaster_gets_a_suggestion(listed, chosen, hint, capsys):
     Path("drill.yaml").write_text(f"version: 1\nstack: compose.yaml\n{steps}\ndisasters: [{listed}]")
     assert main(["certify", "--check", f"--disaster={chosen}"]) == ExitStatus.BAD_REQUEST
     assert hint in capsys.readouterr().err
-
-
-@pytest.mark.parametrize("file", ["drill.yaml", "compose.yaml"])
-def test_drill_points_to_certify_only_beside_a_drill_file(file, capsys, monkeypatch):
-    Path(file).touch()
-    monkeypatch.setattr(pytest, "main", lambda *_, **__: 0)
-    assert main(["drill"]) == ExitStatus.GOOD
-    assert ("`swarmdrill certify`" in capsys.readouterr().err) == (file == "drill.yaml")

@@ -174,7 +174,3 @@ def test_help_opens_with_an_example_and_leaves_the_rest_to_help_all(command, fir
     assert short.index(first) < short.index(second) < short.index("--help-all")
     assert rare not in short
     assert rare in help_of(f"{command} --help-all", capsys)
-
-
-def test_drill_is_another_name_for_scenarios(capsys):
-    assert help_of("drill --help-all", capsys) == help_of("scenarios --help-all", capsys)

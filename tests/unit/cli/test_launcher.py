@@ -19,8 +19,8 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify.certificate import files
-from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.pipeline.job import JobError
+from swarmdrill._internal.reports import signature
 
 # A job's scenario, written to lab.py: one test returns a result, and one raises an error.
 SCENARIO = """
@@ -28,7 +28,7 @@ from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 
 def test_result(pytestconfig):
     job = job_of(pytestconfig)
-    job.results.append(job.request.drill.name)
+    job.results.append(job.request.spec.name)
 
 def test_error():
     raise OSError("disk full")
@@ -40,7 +40,7 @@ import argparse, pathlib, sys
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.launcher import run_job
 from swarmdrill._internal.pipeline.job import Job
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 job = Job(read_drill(pathlib.Path("drill.yaml")))
 pathlib.Path("drill.yaml").unlink()

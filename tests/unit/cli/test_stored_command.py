@@ -7,10 +7,10 @@ import pytest
 
 from fakes.drilled.certified import write_drill
 from fakes.logs.backup_builder import UNLOCK_KEY, BackupBuilder
-from swarmdrill._internal.cli.backups import verify_in_lab
 from swarmdrill._internal.cli.batches import command_line_option
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.cli.upgrades import preflight
+from swarmdrill._internal.cli.upgrade import preflight
+from swarmdrill._internal.cli.verify import verify_in_lab
 
 # The start of the pytest option through which a command passes on its own command line.
 OPTION_PREFIX = "-o=swarmdrill_command=swarmdrill"

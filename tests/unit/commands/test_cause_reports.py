@@ -11,10 +11,11 @@ from fakes.drilled.upgrades import MOVES, VERSIONS, decide_outcome, step, succes
 from fakes.fault_trials import GOOD_BACKUP, HARMLESS_FAILED_BACKUP, STOPPED, recording, trial
 from nightly.faults.cases import load_cases
 from swarmdrill._internal.base.messages import quoted
-from swarmdrill._internal.cli.backups.verify_in_lab import _with_lab_results
+from swarmdrill._internal.cli.verify.verify_in_lab import _with_lab_results
 from swarmdrill._internal.commands.certify.certificate.answers import disaster_rows
 from swarmdrill._internal.commands.certify.certificate.document import DisasterResult
 from swarmdrill._internal.commands.certify.certificate.faults import list_answers
+from swarmdrill._internal.commands.certify.faults.outcome import FaultFinding, FaultReport
 from swarmdrill._internal.commands.upgrade.report.page import terminal_summary
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.commands.verify import report as state_report
@@ -36,10 +37,9 @@ from swarmdrill._internal.judge.faults.properties import judge_faults
 from swarmdrill._internal.judge.observation import Baseline, MachineReport, Observation, ProbeResult, Service, TaskRun
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.pipeline.faults.outcome import FaultFinding, FaultReport
 from swarmdrill._internal.pipeline.outcome import StoredReason
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
 from swarmdrill._internal.reports.answer import Answer
+from swarmdrill._internal.request.drill_file import Disaster
 
 TASK = TaskRun("task", "1", "manager1", seconds=60)
 IDLE = Service("replicated", 1, scheduled=1)

@@ -20,8 +20,10 @@ FAULT = PlantedFault("a fault", path="file", good="good", bad="bad", phases=(), 
 
 
 def step_result(problem: str, *, tried: bool = True) -> Result:
-    """Return the result of a `make drill` step. It was skipped if `tried` is false."""
-    return Result(Step(ROOT, "make drill", "drill"), problem, last_line="", seconds=0.0, log=Path("log"), was_run=tried)
+    """Return the result of a `make scenarios` step. It was skipped if `tried` is false."""
+    return Result(
+        Step(ROOT, "make scenarios", "drill"), problem, last_line="", seconds=0.0, log=Path("log"), was_run=tried
+    )
 
 
 @pytest.mark.parametrize(
@@ -42,7 +44,7 @@ def test_fault_is_detected_only_if_the_single_failed_step_reports_it(problems: l
 
 def test_skipped_steps_after_the_failure_are_ignored() -> None:
     failed = step_result("exit status 2\n    the fault's words")
-    assert FAULT.seen_in([failed, step_result("not tried, since `make drill` failed", tried=False)])
+    assert FAULT.seen_in([failed, step_result("not tried, since `make scenarios` failed", tried=False)])
 
 
 @pytest.mark.parametrize("fault", planted.FAULTS, ids=lambda fault: fault.name)

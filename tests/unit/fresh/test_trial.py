@@ -21,7 +21,7 @@ from swarmdrill._internal.base.messages import message
 
 # A step has an account, a title and a script.
 SETUP = Step(ROOT, "make setup", "setup")
-DRILL = Step(ROOT, "make drill", "drill")
+DRILL = Step(ROOT, "make scenarios", "drill")
 UNIT = Step(ROOT, "make unit", "unit", suite="unit")
 # This step must fail and print its `refusal`.
 REFUSAL_STEP = Step(USER, "make setup, until it asks", "refuse", refusal="join the group")
@@ -89,7 +89,7 @@ def test_steps_run_in_order_and_report_their_last_line(fakes: FakeMachines) -> N
     results = fakes.run_phases({ROOT: (SETUP, DRILL)})
     assert [(each.step.title, each.problem, each.last_line) for each in results] == [
         ("make setup", "", "set up"),
-        ("make drill", "", "done"),
+        ("make scenarios", "", "done"),
     ]
     assert fakes.machines[ROOT].calls == ["clone for root", "setup", "drill"]
     assert fakes.removed
@@ -97,7 +97,7 @@ def test_steps_run_in_order_and_report_their_last_line(fakes: FakeMachines) -> N
 
 def test_failure_skips_later_steps_only_on_that_machine(fakes: FakeMachines) -> None:
     fakes.answers["setup"] = (2, "no apt\n")
-    user_step = Step(USER, "make drill", "other drill")
+    user_step = Step(USER, "make scenarios", "other drill")
     results = fakes.run_phases({ROOT: (SETUP,), USER: (user_step,)}, {ROOT: (DRILL,), USER: (user_step,)})
     assert [each.step.account.name for each in results] == ["root", "user", "root", "user"]
     assert [each.was_run for each in results] == [True, True, False, True]
@@ -168,15 +168,15 @@ def test_every_step_becomes_a_junit_case(tmp_path: Path) -> None:
         Result(SETUP, problem="", last_line="set up", seconds=65.04, log=log),
         Result(DRILL, problem="exit status 2\n    no machine", last_line="no machine", seconds=3.0, log=log),
         Result(
-            DRILL, problem="not tried, since `make drill` failed", last_line="", seconds=0.0, log=log, was_run=False
+            DRILL, problem="not tried, since `make scenarios` failed", last_line="", seconds=0.0, log=log, was_run=False
         ),
     ]
     command.write_junit(results, tmp_path / "junit" / "fresh.xml")
     cases = list(ET.parse(tmp_path / "junit" / "fresh.xml").iter("testcase"))
     assert [(case.get("classname"), case.get("name"), [child.tag for child in case]) for case in cases] == [
         ("fresh.root", "make setup", []),
-        ("fresh.root", "make drill", ["failure"]),
-        ("fresh.root", "make drill", ["skipped"]),
+        ("fresh.root", "make scenarios", ["failure"]),
+        ("fresh.root", "make scenarios", ["skipped"]),
     ]
 
 

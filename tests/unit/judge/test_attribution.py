@@ -10,11 +10,11 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.commands.certify.run import find_unknown_causes
 from swarmdrill._internal.commands.verify.comparison import require_healthy_isolated_lab
+from swarmdrill._internal.execution.health import read_drill_health, require_healthy_lab
 from swarmdrill._internal.judge.attribution import Culprit, find_culprit
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.observe import lab_guard
 from swarmdrill._internal.pipeline.context import Journal
-from swarmdrill._internal.pipeline.health import read_drill_health, require_healthy_lab
 from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.training.judging import _require_working_host
 
@@ -24,8 +24,8 @@ OUT_OF_MEMORY = "fatal error: runtime: out of memory"
 @pytest.fixture
 def lab(fake_time, monkeypatch):
     """The simulation of a swarm, and the cluster that the code under test sees."""
-    monkeypatch.setattr("swarmdrill._internal.pipeline.health.read_watcher_log", lambda *_: [])
-    monkeypatch.setattr("swarmdrill._internal.pipeline.health._has_firewall", lambda _: False)
+    monkeypatch.setattr("swarmdrill._internal.execution.health.read_watcher_log", lambda *_: [])
+    monkeypatch.setattr("swarmdrill._internal.execution.health._has_firewall", lambda _: False)
     return simulated_lab(fake_time)
 
 

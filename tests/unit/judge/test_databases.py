@@ -23,8 +23,8 @@ from swarmdrill._internal.judge.objects import find_backup_side_effects
 from swarmdrill._internal.judge.provenance import downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.recording import read_recordings
-from swarmdrill._internal.pipeline.backup import findings_after_backup
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.pipeline.backup_stage import findings_after_backup
+from swarmdrill._internal.request.drill_file import read_drill
 
 # A replay cannot give these findings, because exit codes of steps and engine logs are not part of a recording.
 NOT_RECORDED = {"step-failed", "step-timed-out", "hot-copy", "quorum-lost-in-backup", "keep-path-empty"}
@@ -86,7 +86,7 @@ def test_replay_gives_the_expected_verdict(case):
 )
 def test_case_exits_3_exactly_if_its_replay_lacks_proof(case, tmp_path):
     (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case.name}.json.gz").read_bytes()))
-    assert read_drill(case.write(tmp_path)).drill.requires_proof
+    assert read_drill(case.write(tmp_path)).spec.requires_proof
     lacks_proof = replay_unproven(recording.checkpoints) or [*find_missing_proof(recording.checkpoints)]
     assert case.status == (3 if lacks_proof else 0)
 

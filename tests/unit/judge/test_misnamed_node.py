@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from swarmdrill._internal.execution.docker_failures import find_bugs_in_nodes
 from swarmdrill._internal.judge.attribution import Culprit, LabHealth, find_culprit
 from swarmdrill._internal.judge.checks import assess, check_engines, check_nodes
 from swarmdrill._internal.judge.recording import read_recordings
-from swarmdrill._internal.pipeline.docker_failures import find_bugs_in_nodes
 
 
 @pytest.mark.parametrize(

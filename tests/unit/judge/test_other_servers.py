@@ -6,13 +6,13 @@ from dataclasses import replace
 import pytest
 
 from nightly.databases.cases import RECORDINGS, cases
-from swarmdrill._internal.commands.certify.advice.files import advise_on_files
+from swarmdrill._internal.data.other_servers import load_other_servers
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.judge.store_notes import describe_ignored_files
-from swarmdrill._internal.pipeline.data.other_servers import load_other_servers
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.pipeline.advice.files import advise_on_files
+from swarmdrill._internal.request.drill_file import read_drill
 
 
 def read_restore(name):
@@ -21,7 +21,7 @@ def read_restore(name):
 
 
 def test_the_drafts_of_init_are_the_commands_that_ran():
-    data = read_drill(cases()["servers-unproven"].source / "drill.yaml").drill.data
+    data = read_drill(cases()["servers-unproven"].source / "drill.yaml").spec.data
     ran = {(change.run, query.exec) for change, query in zip(data.change, data.queries, strict=True)}
     assert ran == {(each.change, each.query) for each in load_other_servers() if each.change}
 

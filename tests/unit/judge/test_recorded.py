@@ -21,7 +21,6 @@ from nightly.sabotage.cases import cases
 from nightly.sabotage.running import FIXTURES, STEP_RESULTS
 from swarmdrill._internal.base.messages import NO_MESSAGE, quoted
 from swarmdrill._internal.base.waiting import Clock
-from swarmdrill._internal.commands.certify.advice.diagnosis import add_advice
 from swarmdrill._internal.commands.upgrade import comparison
 from swarmdrill._internal.commands.verify.drill.verdict import REAL_BACKUP_CHECKS
 from swarmdrill._internal.judge.addresses import find_address_warnings
@@ -37,14 +36,15 @@ from swarmdrill._internal.judge.recording import Checkpoint, Recording, conceal_
 from swarmdrill._internal.judge.state import ClusterState, SwarmObject
 from swarmdrill._internal.judge.swarm_settings import find_lost_settings
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.observe.processes import Process
+from swarmdrill._internal.observe.processes import RoleProcess
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
-from swarmdrill._internal.pipeline import backup
-from swarmdrill._internal.pipeline.backup import findings_after_backup
+from swarmdrill._internal.pipeline import backup_stage
+from swarmdrill._internal.pipeline.advice.diagnosis import add_advice
+from swarmdrill._internal.pipeline.backup_stage import findings_after_backup
 from swarmdrill._internal.pipeline.context import Deployment, Journal
 from swarmdrill._internal.pipeline.monitoring.monitor import Sample
 from swarmdrill._internal.pipeline.monitoring.probe_counts import probe_results
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 # These causes come from step results, backup files and timings, not from observations of the swarm.
 CAUSES_NOT_IN_RECORDINGS = {
@@ -120,7 +120,7 @@ def test_case_that_does_not_fail_lists_the_data_that_its_replay_leaves_unproven(
 def test_replay_gives_the_verdict_and_leads_with_the_advice(case, tmp_path):
     recording = load_recording(case.name)
     step_findings, runs = load_steps(case)
-    drill = read_drill(case.write(tmp_path)).drill
+    drill = read_drill(case.write(tmp_path)).spec
     commands = "\n".join(step.run for step in (*drill.backup, *drill.restore))
     findings = [*step_findings, *replay_findings(recording)]
     findings = add_advice(findings, recording.checkpoints, runs, commands, case.disaster)
@@ -443,9 +443,9 @@ def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable
         tasks = tuple(replace(task, seconds=30) for task in service.running)
         services[name] = replace(service, running=tasks)
     context = Mock(request=Mock(stacks={}))
-    context.drill.judge.stable_for = stable_for
+    context.spec.judge.stable_for = stable_for
     observer = fake_observer(lambda: replace(healthy.observation, services=services))
-    checkpoint = backup.check_recovery(context, NO_MESSAGE, observer, healthy.baseline)
+    checkpoint = backup_stage.check_recovery(context, NO_MESSAGE, observer, healthy.baseline)
     assert [each.cause for each in checkpoint.assess().failures if each.subject == "app_web"] == causes
 
 
@@ -465,13 +465,13 @@ def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(
     bug's symptom is NOT_SERVING, Docker may be to blame instead of the backup, so the verdict becomes unknown.
     """
     checkpoint_with_outage = replace(healthy, observation=with_web_service(healthy.observation, running=()))
-    monkeypatch.setattr(backup, "check_recovery", lambda *_, **__: checkpoint_with_outage)
+    monkeypatch.setattr(backup_stage, "check_recovery", lambda *_, **__: checkpoint_with_outage)
     docker_bug = DockerFailure(line="bug", explains=frozenset({bug_symptom}))
-    monkeypatch.setattr(backup, "read_drill_health", lambda *_: LabHealth(machines=(), docker=(docker_bug,)))
+    monkeypatch.setattr(backup_stage, "read_drill_health", lambda *_: LabHealth(machines=(), docker=(docker_bug,)))
     journal = Journal(backups=[Mock(ended_at=0)])
     deployment = Deployment(Mock(journal=journal, request=Mock(stacks={})))
-    deployment.context.drill.judge.stable_for = None
-    backup._check_swarm(deployment, backup_number=1, started_at=0, is_damaged=False)
+    deployment.context.spec.judge.stable_for = None
+    backup_stage._check_swarm(deployment, backup_number=1, started_at=0, is_damaged=False)
     assert [each.cause for each in journal.findings] == [Cause.CHANGED_THE_SWARM]
     assert bool(journal.unknown_causes) == is_verdict_unknown
 
@@ -562,7 +562,7 @@ def test_damaged_data_is_not_conclusive_while_the_restore_has_work_running(
 ):
     began_at = clock.now
     observer = fake_observer(lambda: with_probe_error(emptied.observation, "status 404"))
-    copy = Process("rsync", "systemd", "restore.service", "manager1", seconds=age)
+    copy = RoleProcess("rsync", "systemd", "restore.service", "manager1", seconds=age)
     observer.find_unfinished_work = lambda _: [copy] if clock.now - began_at < work_seconds else []
     failures = wait_for_recovery(NO_MESSAGE, observer, emptied.baseline).assess().failures
     assert Cause.DATA_EMPTY in {each.cause for each in failures}

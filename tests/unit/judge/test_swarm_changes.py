@@ -16,8 +16,8 @@ from swarmdrill._internal.judge.recording import conceal_secrets
 from swarmdrill._internal.judge.split_swarms import check_one_swarm
 from swarmdrill._internal.judge.state import ClusterState, SwarmObject
 from swarmdrill._internal.judge.swarm_settings import describe_rotations, find_lost_settings
-from swarmdrill._internal.pipeline.accept_rules import accepted_fields
-from swarmdrill._internal.pipeline.request.accept_entries import validate_accept_entry
+from swarmdrill._internal.request.accept_entries import validate_accept_entry
+from swarmdrill._internal.request.accept_rules import accepted_fields
 
 LOCKED = {"EncryptionConfig": {"AutoLockManagers": True}}
 POOL = {"DefaultAddrPool": ["10.0.0.0/8"], "SubnetSize": 24}

@@ -23,14 +23,14 @@ from nightly.sabotage.record import JudgedCase
 from swarmdrill._internal.judge.attribution import DOCKER_FAILED
 from swarmdrill._internal.judge.faults.properties import FAULT_CAUSES
 from swarmdrill._internal.judge.reasons import Cause
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
 ALL_CASES = tuple(cases([]))
 
 
 @pytest.mark.parametrize("case", ALL_CASES, ids=[case.name for case in ALL_CASES])
 def test_every_case_is_a_valid_drill(tmp_path: Path, case: Case) -> None:
-    drill = read_drill(case.write(tmp_path)).drill
+    drill = read_drill(case.write(tmp_path)).spec
     assert case.disaster in drill.disaster_names, "certify would refuse a disaster that the drill does not list"
     assert {*case.expect, *case.absent, *case.also} <= {each.value for each in Cause}
     assert not {*case.expect, *case.also} & set(case.absent)

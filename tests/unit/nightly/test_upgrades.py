@@ -24,7 +24,7 @@ from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import Call, Decision, RollbackMethod, RollbackResult, UpgradeOutcome
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.judge.attribution import difference_finding
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 FOUR_VERSIONS = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
 SWARM_SIZE = SwarmSize(managers=2, workers=0)
@@ -220,7 +220,7 @@ def test_bug_drills_cover_the_other_variants_and_have_prepare_steps(tmp_path: Pa
     for planned in bug_drills:
         *_, drill_option = planned.build_arguments(tmp_path)  # the command's arguments
         drill_file = Path(drill_option.removeprefix("--drill="))
-        assert read_drill(drill_file).drill.prepare
+        assert read_drill(drill_file).spec.prepare
 
 
 def test_picture_matches_the_stored_records() -> None:

@@ -23,7 +23,7 @@ from swarmdrill._internal.observe.assertions import (
     sharing_health_check,
     use_judgement,
 )
-from swarmdrill._internal.observe.refusals import expect_refusal
+from swarmdrill._internal.scenario_support.refusals import expect_refusal
 
 
 @pytest.fixture

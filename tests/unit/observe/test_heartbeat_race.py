@@ -7,10 +7,10 @@ import pytest
 
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.execution.docker_failures import find_heartbeat_races
 from swarmdrill._internal.judge.attribution import Culprit, LabHealth, find_culprit
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.observe import heartbeat_race
-from swarmdrill._internal.pipeline.docker_failures import find_heartbeat_races
 
 NODE_ID = "21luszcows3tfmeq0lr4w3q31"
 

@@ -17,7 +17,6 @@ from swarmdrill._internal.base.events import Event, Observation
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.volatile import VERSION_SPECIFIC_FIELDS, IgnoredField
 from swarmdrill._internal.observe.assertions import expecting
-from swarmdrill._internal.observe.comparison.planted_losses import wait_until_detected
 from swarmdrill._internal.observe.state import (
     ClusterState,
     describe_differences,
@@ -25,6 +24,7 @@ from swarmdrill._internal.observe.state import (
     summarize_changes,
     wait_for_same_state,
 )
+from swarmdrill._internal.scenario_support.planted_losses import wait_until_detected
 
 LEADERLESS = "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader."
 

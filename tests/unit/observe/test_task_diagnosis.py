@@ -8,12 +8,12 @@ import pytest
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import join_messages, message
 from swarmdrill._internal.commands.verify.drill.privacy import Concealer
+from swarmdrill._internal.execution.task_output import select_task_output
 from swarmdrill._internal.judge.checks import check_services
 from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.judge.observation import Baseline, Observation, Service, TaskRun
 from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.observe.task_diagnosis import diagnose
-from swarmdrill._internal.pipeline.execution.task_output import select_task_output
 
 FAILED_CHECK = {"Log": [{"ExitCode": 1, "Output": "503 maintenance\n"}]}
 PASSED_CHECK = {"Log": [*FAILED_CHECK["Log"], {"ExitCode": 0, "Output": ""}]}

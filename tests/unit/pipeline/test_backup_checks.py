@@ -15,11 +15,11 @@ import pytest
 from swarmdrill._internal.backup.inspector import archives
 from swarmdrill._internal.backup.raft.elections import StartPosition
 from swarmdrill._internal.base.messages import NO_MESSAGE, message
+from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, Severity, derive_verdict, worst_verdict
-from swarmdrill._internal.pipeline.backups import backup_checks
-from swarmdrill._internal.pipeline.backups.transfer import BackupFile, MachineBackup
-from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
-from swarmdrill._internal.pipeline.request.drill_file import Step
+from swarmdrill._internal.pipeline import backup_checks
+from swarmdrill._internal.pipeline.backup_transfer import BackupFile, MachineBackup
+from swarmdrill._internal.request.drill_file import Step
 
 MANAGERS = ("manager1", "manager2", "manager3")
 # The period of the backup or restore under test.

@@ -8,8 +8,8 @@ from io import BytesIO
 
 import pytest
 
-from swarmdrill._internal.pipeline.backups.backup_checks import check_new_data_written
-from swarmdrill._internal.pipeline.backups.transfer import BackupFile, MachineBackup
+from swarmdrill._internal.pipeline.backup_checks import check_new_data_written
+from swarmdrill._internal.pipeline.backup_transfer import BackupFile, MachineBackup
 
 HEADER = b"-- MariaDB dump\n/*!40101 SET NAMES utf8 */;\n\n"
 

@@ -9,9 +9,9 @@ from fakes.cluster import cluster, machine
 from fakes.engine import FakeEngine
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.execution.roles import current_leader, wait_for_leader
 from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
 from swarmdrill._internal.lab.swarm.replies import DaemonSilent, timeout_text
-from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_for_leader
 from swarmdrill._internal.pipeline.monitoring import leader_search
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
 

@@ -16,12 +16,12 @@ from fakes.cluster import cluster, machine
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.commands.verify.plan import check_expected_objects, nearest_engine, overlaps_lab_networks
 from swarmdrill._internal.lab.machines.ssh import CommandResult
-from swarmdrill._internal.pipeline.measure import find_missed_targets, last_recovery_time
 from swarmdrill._internal.pipeline.monitoring import monitor as monitor_module
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor, Sample, find_outages
 from swarmdrill._internal.pipeline.monitoring.probe_counts import combine_samples
 from swarmdrill._internal.pipeline.outcome import Costs, Outage
-from swarmdrill._internal.pipeline.request.drill_file import Probe, Targets
+from swarmdrill._internal.pipeline.recovery_objectives import find_missed_targets, last_recovery_time
+from swarmdrill._internal.request.drill_file import Probe, Targets
 
 
 def parse_samples(text: str) -> list[Sample]:

@@ -10,9 +10,9 @@ from dataclasses import replace
 
 import pytest
 
-from swarmdrill._internal.pipeline.backups.transfer import BackupFile, MachineBackup, changed_paths
-from swarmdrill._internal.pipeline.execution.prerequisites import supplied_binds
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.execution.prerequisites import supplied_binds
+from swarmdrill._internal.pipeline.backup_transfer import BackupFile, MachineBackup, changed_paths
+from swarmdrill._internal.request.drill_file import read_drill
 
 ARCHIVE = BackupFile("/srv/backup/a.tar", size_bytes=1, written_at=0, identity="a")
 CONFIG = BackupFile("/srv/conf/site", size_bytes=1, written_at=0, identity="b")

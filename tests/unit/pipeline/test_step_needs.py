@@ -7,17 +7,17 @@ import yaml
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.data.kept_volumes import with_keep_paths
-from swarmdrill._internal.pipeline.execution import steps
-from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines
-from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import Step, read_drill
-from swarmdrill._internal.pipeline.service_step_checks import find_service_step_errors
-from swarmdrill._internal.pipeline.stacks.helper_images import add_named_images
-from swarmdrill._internal.pipeline.stacks.images import ImageSources
+from swarmdrill._internal.data.kept_volumes import with_keep_paths
+from swarmdrill._internal.execution import steps
+from swarmdrill._internal.execution.error_lines import find_error_lines
+from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed, require_step_needs_met
+from swarmdrill._internal.preflight.service_step_checks import find_service_step_errors
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.drill_file import Step, read_drill
+from swarmdrill._internal.request.stacks.helper_images import add_named_images
+from swarmdrill._internal.request.stacks.images import ImageSources
 
 VOLUMES = {
     "backups": {},
@@ -81,7 +81,7 @@ def test_mistake_is_found_without_a_lab(declare, keys, error):
 def test_kept_volume_becomes_a_path_and_is_no_data(declare):
     declared = declare(keep=["backups", "app_bound", "/root/out"])
     drill = with_keep_paths(declared.drill, declared.stacks, SimpleNamespace(data_root=lambda: "/data"))
-    assert drill.drill.keep == ["/data/volumes/app_backups/_data", "/srv/out", "/root/out"]
+    assert drill.spec.keep == ["/data/volumes/app_backups/_data", "/srv/out", "/root/out"]
     assert DeclaredData(drill, declared.stacks).excluded_stores == {"app_backups", "app_bound"}
 
 

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from swarmdrill._internal.backup.backup import Backup
-from swarmdrill._internal.procedures import unlocking
-from swarmdrill._internal.procedures.faulty_steps import ForgottenMachine, InterruptedCopy, SkippedDeletion
 from swarmdrill._internal.procedures.steps import DocumentSteps, Steps
-from swarmdrill._internal.procedures.unlocking import UnlockingSteps
+from swarmdrill._internal.scenario_support import unlocking
+from swarmdrill._internal.scenario_support.faulty_steps import ForgottenMachine, InterruptedCopy, SkippedDeletion
+from swarmdrill._internal.scenario_support.unlocking import UnlockingSteps
 
 BACKUP = Backup("/var/lib/docker/swarm-bk", {})
 DELETE, COPY_BACK = "rm -r /var/lib/docker/swarm", "cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm"

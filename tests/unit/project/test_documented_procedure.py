@@ -9,8 +9,8 @@ from fakes import ROOT
 from fakes.cluster import FakeRemote, machine
 from swarmdrill._internal.backup.backup import Backup
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.faulty_steps import InterruptedCopy
-from swarmdrill._internal.procedures.unlocking import UnlockingSteps
+from swarmdrill._internal.scenario_support.faulty_steps import InterruptedCopy
+from swarmdrill._internal.scenario_support.unlocking import UnlockingSteps
 
 PAGE = ROOT / "examples" / "scenarios" / "README.md"
 

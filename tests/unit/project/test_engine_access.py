@@ -30,20 +30,20 @@ OTHER_SOURCES = tuple(
 ALLOWED_DOCKER_STRINGS = {
     "reports/allure/subscriber.py": ["docker stack ls"],  # recognised in events, never run
     # It runs on the lab's client, which has the registry logins and no engine of its own.
-    "pipeline/execution/supplied_images.py": ["docker pull --quiet "],
+    "execution/supplied_images.py": ["docker pull --quiet "],
     # The client machine has no engine. Its docker client reaches a manager over ssh, as a user's does.
-    "pipeline/execution/provisioning.py": ["docker stack deploy --resolve-image never --with-registry-auth "],
+    "execution/provisioning.py": ["docker stack deploy --resolve-image never --with-registry-auth "],
     # The text of steps that `init` writes into a drill.
-    "commands/certify/scaffold/service_drill/steps.py": [
+    "commands/init/service_drill/steps.py": [
         "docker cp ",
         "docker ps --quiet --filter label=com.docker.swarm.service.name=",
         "docker service rollback --detach ",
     ],
-    "commands/certify/scaffold/script_drill.py": ["docker ps", "docker ps --all"],
+    "commands/init/script_drill.py": ["docker ps", "docker ps --all"],
     # The user's own step, which a program on the node repeats.
-    "pipeline/data/traffic.py": ["docker exec "],
+    "data/traffic.py": ["docker exec "],
     # A pattern to find in the user's scripts.
-    "commands/certify/advice/mistakes.py": [r"docker exec( -\S+)* (-i?ti?|--tty) .*(dump|\btar\b|--rdb)"],
+    "pipeline/advice/mistakes.py": [r"docker exec( -\S+)* (-i?ti?|--tty) .*(dump|\btar\b|--rdb)"],
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],
 }
@@ -62,7 +62,7 @@ MAY_SCALE_TIMEOUTS = {
     "lab/machines/vagrant.py",
     "lab/faults/reboot.py",
     "commands/certify/retry/saved_machines.py",
-    "pipeline/data/handover/gates.py",
+    "data/handover/gates.py",
     # The limit on the time without a leader, which is not a wait.
     "members/upgrade.py",
     # The pauses between probes.
@@ -70,7 +70,7 @@ MAY_SCALE_TIMEOUTS = {
     "pipeline/monitoring/probe_restarts.py",
     # A reply timeout that is applied on a node.
     "observe/traffic.py",
-    "pipeline/data/traffic.py",
+    "data/traffic.py",
     # A grace period inside a wait.
     "pipeline/next_start.py",
     "pipeline/recovery.py",

@@ -8,16 +8,16 @@ from fakes import ROOT
 from fakes.lint import parse, violations, walk
 
 PACKAGE = ROOT / "harness" / "swarmdrill"
-AGENT = PACKAGE / "_internal/pipeline/data/databases/agent"  # it runs on the nodes
+AGENT = PACKAGE / "_internal/agent"  # it runs on the nodes
 CONNECTING_FUNCTIONS = {"connect", "connect_ex", "create_connection", "open_connection", "sendto", "urlopen"}
 # Each module, and where it connects.
 DESTINATIONS = {
-    "pipeline/execution/images/streams.py": "an address in the lab's plan",
+    "execution/images/streams.py": "an address in the lab's plan",
     "lab/machines/ssh.py": "the address that Vagrant wrote into the lab's SSH configuration",
     "lab/swarm/api/http_client.py": "a Unix socket",
-    "pipeline/data/handover/gates.py": "a Unix socket",
+    "data/handover/gates.py": "a Unix socket",
     "host/setup/libvirt.py": "a Unix socket",
-    "reports/fleet/history/index.py": "an SQLite file",
+    "reports/history/index.py": "an SQLite file",
 }
 
 

@@ -2,7 +2,6 @@
 
 import re
 import runpy
-import tomllib
 from pathlib import Path
 
 import pytest
@@ -78,14 +77,6 @@ def test_the_contents_agree_with_the_navigation(page):
     assert re.findall(r"\[(.+?)\]\((?:docs/)?(.+?)\)", table) == navigation
 
 
-@pytest.mark.parametrize(
-    "page", ["container", "machines", "many-runs", "procedures", "production-backup", "virtualbox"]
-)
-def test_pages_that_earlier_versions_name_lead_to_their_new_place(page):
-    moved = tomllib.loads((DOCS / "site" / "moved.toml").read_text(encoding="utf-8"))
-    assert f"({moved[f'{page}.md']})" in (DOCS / f"{page}.md").read_text(encoding="utf-8")
-
-
 def test_shown_files_and_output_are_current():
     assert [page.name for page in pages.find_outdated_pages(load_examples())] == [], "run: python -m manual"
 
@@ -113,7 +104,7 @@ def test_recorded_certificate_is_shown_as_the_terminal_summary(monkeypatch, tmp_
     monkeypatch.chdir(tmp_path)
     Path("reports").mkdir()
     Path("reports/transcript-gw0.txt").write_text("of another run")
-    monkeypatch.setattr("manual.examples.RECORDED", ROOT / "tests/unit/compat/released")
+    monkeypatch.setattr("manual.examples.RECORDED", ROOT / "tests/unit/stored/released")
     block = rendering.render(Example(name="certificate", command="swarmdrill certify", needs="lab"))
     assert block.startswith("$ swarmdrill certify\n...\n")
     assert block.endswith("  More  reports/certificate.html\n")

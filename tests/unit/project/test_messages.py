@@ -30,8 +30,8 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.events import Event, Outcome, VerdictGiven
 from swarmdrill._internal.base.messages import Message, message, placeholders
-from swarmdrill._internal.procedures.sequences.actions import Action, ActionKind, plan_steps
-from swarmdrill._internal.procedures.sequences.runner import run_sequence
+from swarmdrill._internal.scenario_support.sequences.actions import Action, ActionKind, plan_steps
+from swarmdrill._internal.scenario_support.sequences.runner import run_sequence
 
 # The `phase` and `step` of these modules only forward their arguments.
 FORWARDING_MODULES = [ROOT / "harness/swarmdrill/_internal" / name for name in ("base/trace.py", "host/setup/steps.py")]

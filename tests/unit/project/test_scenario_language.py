@@ -31,7 +31,7 @@ ALLOWED_IMPORTS |= {"time.monotonic", "typing"} | {
     f"swarmdrill._internal.{name}"
     for name in (
         *("backup.backup", "backup.inspector", "backup.layout", "backup.manifest", "backup.raft.model"),
-        *("lab.faults", "lab.workload", "members", "observe", "procedures"),
+        *("lab.faults", "lab.workload", "members", "observe", "procedures", "scenario_support"),
         *("base.errors", "base.messages", "base.settings", "base.trace", "base.waiting"),
         *("judge.volatile", "lab.machines.capabilities", "pytestplugin.markers", "lab.swarm.shell.CommandFailed"),
         *(f"lab.swarm.{name}" for name in ("clock", "cluster", "files", "formation", "logs", "machine", "replies")),

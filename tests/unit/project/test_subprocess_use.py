@@ -14,7 +14,7 @@ PROGRAMS_MODULE = "_internal/base/programs.py"
 # `swarmdrill ssh` replaces its own process with ssh, which starts no subprocess.
 FILES_THAT_MAY_EXEC = {"_internal/cli/labs/ssh.py"}
 # The database agent runs on the nodes, where the rest of the package is not installed.
-AGENT = PACKAGE / "_internal/pipeline/data/databases/agent"
+AGENT = PACKAGE / "_internal/agent"
 # Standard library modules whose every use starts a process.
 PROCESS_MODULES = {
     "subprocess",

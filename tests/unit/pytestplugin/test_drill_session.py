@@ -16,9 +16,9 @@ import pytest
 
 from fakes.pytest_runs import Session, collected_test_names, drill
 from swarmdrill._internal.base.errors import UsageProblem
-from swarmdrill._internal.reports.fleet import merging
 from swarmdrill._internal.reports.results import records
 from swarmdrill._internal.reports.results.claims import all_claims
+from swarmdrill._internal.reports.shards import merging
 
 pytestmark = pytest.mark.session
 

@@ -47,7 +47,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.launcher import run_job
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.job import Job
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 job = Job(DrillRequest(read_drill(pathlib.Path("drill.yaml")), {}))
 arguments, scenario = argparse.Namespace(command_line=["certify"]), pathlib.Path("installed/certify.py").resolve()

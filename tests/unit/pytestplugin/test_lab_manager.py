@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes.recorded_keeper import LabCallLog, create_lab_manager, install_recording_stubs
+from fakes.recorded_lab_manager import LabCallLog, create_lab_manager, install_recording_stubs
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.lab import Lab

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes.recorded_keeper import LabCallLog, create_lab_manager, install_recording_stubs, lab_settings
+from fakes.recorded_lab_manager import LabCallLog, create_lab_manager, install_recording_stubs, lab_settings
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, MachineErrors
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.plan import Node, Plan

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from swarmdrill._internal.pytestplugin import drill
+from swarmdrill._internal.pytestplugin import scenario_run
 
 
 class FakePluginManager:
@@ -49,7 +49,7 @@ def test_enter_ends_the_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     with os.fdopen(read_fd) as stdin:
         monkeypatch.setattr(sys, "stdin", stdin)
         monkeypatch.setattr(stdin, "isatty", lambda: True, raising=False)
-        drill.wait_for_user(SimpleNamespace(pluginmanager=plugins), LAB, minutes=30)
+        scenario_run.wait_for_user(SimpleNamespace(pluginmanager=plugins), LAB, minutes=30)
     first_call, notice, ssh_line, *_, last_call = plugins.calls
     assert first_call == "suspend capture"
     assert last_call == "resume capture"
@@ -68,15 +68,15 @@ def test_pause_times_out_without_input(monkeypatch: pytest.MonkeyPatch) -> None:
         sys, "stdin", SimpleNamespace(isatty=lambda: True, readline=lambda: pytest.fail("stdin was read without input"))
     )
     monkeypatch.setattr(select, "select", select_without_input)
-    drill.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=5)
+    scenario_run.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=5)
     assert timeouts == [5 * 60]
 
 
 def test_pause_sleeps_without_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     slept: list[float] = []
     monkeypatch.setattr(sys, "stdin", SimpleNamespace(isatty=lambda: False))
-    monkeypatch.setattr(drill, "time", SimpleNamespace(sleep=slept.append))
-    drill.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=5)
+    monkeypatch.setattr(scenario_run, "time", SimpleNamespace(sleep=slept.append))
+    scenario_run.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=5)
     assert slept == [5 * 60]
 
 
@@ -84,7 +84,7 @@ def test_ssh_command_quotes_a_path_with_a_space(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(sys, "stdin", SimpleNamespace(isatty=lambda: False))
     plugins = FakePluginManager()
     lab = SimpleNamespace(ssh_config="/my lab/ssh-config", plan=LAB.plan)
-    drill.wait_for_user(SimpleNamespace(pluginmanager=plugins), lab, minutes=0)
+    scenario_run.wait_for_user(SimpleNamespace(pluginmanager=plugins), lab, minutes=0)
     assert "  ssh -F '/my lab/ssh-config' manager1" in plugins.calls
 
 
@@ -93,6 +93,6 @@ def test_huge_timeout_does_not_overflow(monkeypatch: pytest.MonkeyPatch) -> None
     with os.fdopen(keyboard_fd, "wb", buffering=0) as keyboard, os.fdopen(terminal_fd) as stdin:
         keyboard.write(b"\n")
         monkeypatch.setattr(sys, "stdin", stdin)
-        drill.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=999_999_999)
+        scenario_run.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=999_999_999)
         unread_input, _, _ = select.select([stdin], [], [], 0)
         assert not unread_input

@@ -7,7 +7,7 @@ import pytest
 
 from swarmdrill._internal.base import errors
 from swarmdrill._internal.base.errors import ConditionNotMet, HarnessError
-from swarmdrill._internal.pytestplugin.drill import _converting_pytest_fail
+from swarmdrill._internal.pytestplugin.scenario_run import _converting_pytest_fail
 
 
 def test_failure_in_a_scenario_is_an_unmet_condition() -> None:

@@ -21,7 +21,7 @@ HEAVY_MODULES = (
     "pydantic",
     "jinja2",
     "vagrant",
-    "swarmdrill._internal.pytestplugin.drill",
+    "swarmdrill._internal.pytestplugin.scenario_run",
     "swarmdrill._internal.pytestplugin.lab_manager",
     "swarmdrill._internal.lab.machines",
     "swarmdrill._internal.lab.swarm",

@@ -7,11 +7,10 @@ from typing import Any
 import pytest
 from jsonschema import Draft202012Validator
 
-from swarmdrill._internal.commands import schemas as command_schemas
-from swarmdrill._internal.reports import inspection_schemas, schemas
-from swarmdrill._internal.reports.results.json_schema import serialize_schema, write_schemas
+import schemas
+from schemas import serialize_schema
 
-ALL_SCHEMAS = {**schemas.schemas(), **inspection_schemas.schemas(), **command_schemas.schemas()}
+ALL_SCHEMAS = schemas.all_schemas()
 
 
 @pytest.mark.parametrize(("path", "schema"), ALL_SCHEMAS.items(), ids=lambda each: getattr(each, "name", ""))
@@ -24,8 +23,8 @@ def test_published_schema_is_up_to_date(path: Path, schema: dict[str, Any]) -> N
 def test_write_saves_each_schema_and_prints_its_path(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path, schema = next(iter(schemas.schemas().items()))
-    monkeypatch.setattr(schemas, "schemas", lambda: {tmp_path / path.name: schema})
-    write_schemas(schemas.schemas())
+    path, schema = next(iter(ALL_SCHEMAS.items()))
+    monkeypatch.setattr(schemas, "all_schemas", lambda: {tmp_path / path.name: schema})
+    schemas.main()
     assert json.loads((tmp_path / path.name).read_text(encoding="utf-8")) == schema
     assert capsys.readouterr().out == f"{tmp_path / path.name}\n"

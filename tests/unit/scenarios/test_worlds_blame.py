@@ -48,9 +48,9 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.replies import JOIN_TIMEOUT_ERROR
 from swarmdrill._internal.members import quorum, upgrade
 from swarmdrill._internal.observe import leadership
-from swarmdrill._internal.procedures import archives
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.rolling import HotBackup
+from swarmdrill._internal.scenario_support import archives
 
 RunCase = Callable[..., ScenarioResult]
 InjectAfter = Callable[[object, str, Setup], Setup]

@@ -15,8 +15,8 @@ from fakes.simulator.simulation import Simulation
 from swarmdrill._internal.backup.layout import SWARM_DIR
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.objects import create_config
+from swarmdrill._internal.observe.node_status import NodePoller, SwarmRole
 from swarmdrill._internal.training.board.board import Board, BoardRow
-from swarmdrill._internal.training.board.node_status import NodePoller, SwarmRole
 
 
 class BoardViewer:

@@ -9,8 +9,8 @@ from textual.widgets import Static
 
 from fakes.clock import FakeClock
 from fakes.simulator.lab import simulated_lab
+from swarmdrill._internal.observe.node_status import NodePoller
 from swarmdrill._internal.training.board.board import Board
-from swarmdrill._internal.training.board.node_status import NodePoller
 from swarmdrill._internal.training.board.screen import BoardScreen, ExplanationPopup
 
 Interaction = Callable[[Pilot[str], BoardScreen], Coroutine[None, None, None]]

@@ -18,7 +18,7 @@ from fresh.machine import REPOSITORY
 from nightly.ci_job import runner
 from nightly.ci_job.runner import run
 from nightly.composite_action import ActionRun, run_action
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 SHOP = REPOSITORY / "examples" / "shop"
 _SHOP_IMAGES = ("proxy", "app", "db")

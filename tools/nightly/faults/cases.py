@@ -6,12 +6,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from swarmdrill._internal.commands.certify.certificate.faults import all_findings, overall_status
+from swarmdrill._internal.commands.certify.faults.outcome import FaultReport
 from swarmdrill._internal.judge.faults.names import CheckStatus
 from swarmdrill._internal.judge.faults.observation import FaultRecording, read_fault_recordings
 from swarmdrill._internal.judge.faults.properties import judge_faults
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline.faults.outcome import FaultReport
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
+from swarmdrill._internal.request.drill_file import Disaster
 
 DIRECTORY = Path(__file__).parent
 ROOT = DIRECTORY.parents[2]

@@ -14,7 +14,7 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import quoted
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.lab.servers.s3 import FILER_URL
-from swarmdrill._internal.pipeline.execution.disasters import DisasterTarget
+from swarmdrill._internal.pipeline.disasters import DisasterTarget
 
 # Every planted row and password starts with this.
 PLANTED = "PLANTED"

@@ -10,9 +10,9 @@ from typing import Any
 from swarmdrill._internal.base.settings import Settings, ini_lookup
 from swarmdrill._internal.lab.machines import capabilities, registry
 from swarmdrill._internal.lab.machines.provider import Provider
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
-from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure, required_capabilities
 from swarmdrill._internal.procedures import loading
+from swarmdrill._internal.request.drill_file import read_drill
+from swarmdrill._internal.request.python_procedure import load_python_procedure, required_capabilities
 
 ROOT = Path(__file__).resolve().parents[3]
 PROCEDURES_DIR = ROOT / "examples" / "procedures"
@@ -141,7 +141,7 @@ def _good_cases() -> Iterator[Case]:
     for path in sorted(PROCEDURES_DIR.glob("*/drill.yaml")):
         drill, name = read_drill(path), path.parent.name
         (first, *others), needs = (
-            drill.drill.disaster_names,
+            drill.spec.disaster_names,
             required_capabilities(load_python_procedure(drill, loading.load_procedure)),
         )
         yield Case(name, name, first.value, needs=needs)

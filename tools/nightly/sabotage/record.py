@@ -15,7 +15,7 @@ from swarmdrill._internal.base.serialization import IGNORE_UNKNOWN_FIELDS, Text
 from swarmdrill._internal.base.text import replace_between
 from swarmdrill._internal.host import facts
 from swarmdrill._internal.judge.attribution import DOCKER_FAILED
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 RECORDS_FILE = ROOT / "docs" / "measured" / "judge.json"
 PAGE = ROOT / "docs" / "evidence" / "procedures.md"
@@ -113,7 +113,7 @@ def _lines(records: Sequence[JudgedCase]) -> Iterable[str]:
 
 def _describe_lab(file: Path, drills: Sequence[JudgedCase]) -> str:
     """Return the heading of the procedures whose costs are comparable with this one's."""
-    lab = read_drill(file).drill.lab
+    lab = read_drill(file).spec.lab
     counts = {"manager": lab.managers or DEFAULT_MANAGERS, "worker": lab.workers}
     nodes = " and ".join(f"{count} {role}{'s' if count > 1 else ''}" for role, count in counts.items() if count)
     return f"With {nodes}" if all(each.provider == "docker" for each in drills) else f"With {nodes}, on VMs"

@@ -7,7 +7,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.reports.allure import page
-from swarmdrill._internal.reports.fleet import merged_files
+from swarmdrill._internal.reports.shards import merged_files
 
 
 def add_skipped_cases(missing: Sequence[MissingProof], settings: Settings) -> None:

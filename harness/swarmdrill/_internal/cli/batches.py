@@ -25,13 +25,13 @@ from swarmdrill._internal.cli.help_page import translating_argparse
 from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.commands.certify.certificate.document import digest_input_files
 from swarmdrill._internal.host import facts
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
-from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure, procedure_source_files
-from swarmdrill._internal.pipeline.stacks.loading import load_stack
 from swarmdrill._internal.procedures import loading
-from swarmdrill._internal.reports.fleet import batch, merged_batch, merging
 from swarmdrill._internal.reports.results import records
 from swarmdrill._internal.reports.results.run_plan import ShardRecord
+from swarmdrill._internal.reports.shards import batch, merged_batch, merging
+from swarmdrill._internal.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.python_procedure import load_python_procedure, procedure_source_files
+from swarmdrill._internal.request.stacks.loading import load_stack
 
 # --shard and --profile apply to the whole batch. These values turn them off in a job, whatever the environment says.
 JOB_SETTINGS = {"shard": "all", "profile": locations.NO_FILE}
@@ -75,7 +75,7 @@ def fingerprint_request(
 
     `overrides` replace arguments with their resolved values, such as an engine's name instead of its path.
     """
-    stacks = {each.name: load_stack(drill, each, process_environment()) for each in drill.drill.all_stacks}
+    stacks = {each.name: load_stack(drill, each, process_environment()) for each in drill.spec.all_stacks}
     procedure = load_python_procedure(drill, loading.load_procedure)
     files = digest_input_files(drill, stacks, procedure_source_files(drill, procedure))
     options = vars(arguments) | vars(settings) | overrides

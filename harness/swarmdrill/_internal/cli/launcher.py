@@ -17,7 +17,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import batches, command_result
 from swarmdrill._internal.cli.pytest_isolation import hiding_pytest_variables, options_blocking_other_plugins
 from swarmdrill._internal.cli.scenarios.arguments import job_arguments
-from swarmdrill._internal.cli.scenarios.drill import ExitStatusPlugin
+from swarmdrill._internal.cli.scenarios.scenarios import ExitStatusPlugin
 from swarmdrill._internal.judge import recording
 from swarmdrill._internal.pipeline.job import JOB_PLUGIN_NAME, Job
 from swarmdrill._internal.reports import owned_files

@@ -31,7 +31,7 @@ R = TypeVar("R", bound=ReasonLike)
 
 
 @dataclass(frozen=True)
-class Finding(Generic[R]):
+class ReasonGroup(Generic[R]):
     """Reasons of one kind, which share their advice, and the failures that probably follow from them."""
 
     reasons: list[R]
@@ -42,15 +42,15 @@ class Finding(Generic[R]):
         return self.reasons[0].severity is Severity.WARNING
 
 
-def arrange_findings(reasons: Iterable[R]) -> list[Finding[R]]:
+def arrange_findings(reasons: Iterable[R]) -> list[ReasonGroup[R]]:
     """Return the findings of one disaster or check: the backup's failures, the other failures, then the warnings."""
-    findings: dict[tuple[str, Severity, str], Finding[R]] = {}
+    findings: dict[tuple[str, Severity, str], ReasonGroup[R]] = {}
     for reason in sorted((each for each in reasons if each.id not in INHERENT_CAUSES), key=_report_order):
         explaining = (each for each in findings.values() if any(_explains(one, reason) for one in each.reasons))
         if cause := next(explaining, None):
             cause.consequences.append(reason)
         else:
-            findings.setdefault((_kind(reason), reason.severity, reason.advice), Finding([])).reasons.append(reason)
+            findings.setdefault((_kind(reason), reason.severity, reason.advice), ReasonGroup([])).reasons.append(reason)
     return list(findings.values())
 
 

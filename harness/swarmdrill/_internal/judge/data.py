@@ -12,7 +12,7 @@ from dataclasses import replace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.data_model import MARKER_FILE, ON_SHARE, FileGroup, NodeCopy, Store
 from swarmdrill._internal.judge.databases import DATABASE_CAUSES, check_databases, compare_databases
-from swarmdrill._internal.judge.file_conditions import Condition, condition_of
+from swarmdrill._internal.judge.file_conditions import FileCondition, condition_of
 from swarmdrill._internal.judge.later_changes import find_discarded_data, find_unjudged_deletions
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.other_servers import (
@@ -42,10 +42,10 @@ _DAMAGE_DESCRIPTIONS = {
     Cause.DATA_WRONG_OWNER: message("wrong owner or mode"),
 }
 _DAMAGE_BY_CONDITION = {
-    Condition.STALE: Cause.DATA_STALE,
-    Condition.TRUNCATED: Cause.DATA_TRUNCATED,
-    Condition.MISSING: Cause.DATA_MISSING,
-    Condition.DIFFERENT: Cause.DATA_CHANGED,
+    FileCondition.STALE: Cause.DATA_STALE,
+    FileCondition.TRUNCATED: Cause.DATA_TRUNCATED,
+    FileCondition.MISSING: Cause.DATA_MISSING,
+    FileCondition.DIFFERENT: Cause.DATA_CHANGED,
 }
 DATA_CAUSES = DATABASE_CAUSES.union(
     {*_DAMAGE_DESCRIPTIONS, Cause.DATA_EMPTY, Cause.DATA_DETACHED, Cause.DATA_WRONG_NODE, Cause.QUERY_MISMATCH},
@@ -259,7 +259,7 @@ def files_in_use(store: Store, baseline: Baseline, now: Observation) -> list[Fil
 
 def is_volatile(group: FileGroup) -> bool:
     """Whether the application writes to these files, so that their content cannot be compared."""
-    return condition_of(group) is Condition.CHANGING
+    return condition_of(group) is FileCondition.CHANGING
 
 
 def is_uncompared(group: FileGroup) -> bool:
@@ -288,7 +288,7 @@ def describe_fault(group: FileGroup) -> Message:
         return _DAMAGE_DESCRIPTIONS[cause]
     if is_uncompared(group):
         return message("changing, and not compared")
-    if condition_of(group) is Condition.UNPROVEN:
+    if condition_of(group) is FileCondition.UNPROVEN:
         return message("possibly changed by the application")
     return message("deleted afterwards") if group.content == "absent" else message("changed afterwards")
 

@@ -19,7 +19,7 @@ from swarmdrill._internal.judge.data_model import FileGroup, NodeCopy, SqliteDou
 from swarmdrill._internal.judge.database_contents import count_deleted_rows, count_matching_rows, count_rows
 from swarmdrill._internal.judge.database_model import Database
 from swarmdrill._internal.judge.databases import DatabaseComparison, compare_databases
-from swarmdrill._internal.judge.file_conditions import Condition, condition_of
+from swarmdrill._internal.judge.file_conditions import FileCondition, condition_of
 from swarmdrill._internal.judge.later_changes import explain_doubt, find_discarded_data, list_excesses
 from swarmdrill._internal.judge.moments import Fate
 from swarmdrill._internal.judge.observation import Baseline, Observation
@@ -83,14 +83,14 @@ class Evidence:
         own = (each for each in self.all_parts if self.store.name in each.stores)
         return [each for each in own if each.is_listed or self.includes_warnings]
 
-    def count_files(self, condition: Condition) -> int:
+    def count_files(self, condition: FileCondition) -> int:
         return count_files(each for each in self.files if each.kind == "file" and condition_of(each) is condition)
 
     @property
     def deleted_file_count(self) -> int:
         """The number of files that came back and then vanished, other than by rotation."""
         absent = (each for each in self.files if each.kind == "file" and each.content == "absent" and not each.replaced)
-        return count_files(each for each in absent if condition_of(each) is Condition.CHANGED_LATER)
+        return count_files(each for each in absent if condition_of(each) is FileCondition.CHANGED_LATER)
 
     def is_queried(self, original: NodeCopy) -> bool:
         return is_confirmed_by_query(self.store, original, self.baseline, self.now)
@@ -260,9 +260,9 @@ def _changing_files_were_not_compared(evidence: Evidence) -> str:
 
 
 def _application_may_hide_a_loss(evidence: Evidence) -> str:
-    if number := evidence.count_files(Condition.UNPROVEN):
+    if number := evidence.count_files(FileCondition.UNPROVEN):
         return describe_running_users(
-            {name for each in evidence.files if condition_of(each) is Condition.UNPROVEN for name in each.users},
+            {name for each in evidence.files if condition_of(each) is FileCondition.UNPROVEN for name in each.users},
             [message("files that are missing or differ: {number}", number=number)],
         )
     return ""
@@ -344,7 +344,7 @@ def _was_read(evidence: Evidence, original: NodeCopy) -> bool:
 def _files_came_from_backup(evidence: Evidence) -> bool:
     """Return whether a file is back that a new task cannot have created: the marker, or one of the right age."""
     return any(
-        each.kind == "marker" or each.inherited or each.newest or condition_of(each) is Condition.CHANGED_LATER
+        each.kind == "marker" or each.inherited or each.newest or condition_of(each) is FileCondition.CHANGED_LATER
         for each in evidence.files
         if not is_volatile(each)
     )
@@ -371,7 +371,7 @@ def _users_data_is_back(evidence: Evidence) -> str:
     volatile_count = count_files(filter(is_volatile, files))
     is_queried = all(map(evidence.is_queried, evidence.destroyed))
     if (matching_count and _files_came_from_backup(evidence)) or ((matching_count or volatile_count) and is_queried):
-        changed = evidence.count_files(Condition.CHANGED_LATER)
+        changed = evidence.count_files(FileCondition.CHANGED_LATER)
         parts.append(message("matching files: {number}", number=matching_count - changed))
         parts += describe_later_changes(changed, evidence.deleted_file_count)
     if parts and volatile_count:

@@ -6,7 +6,7 @@ from swarmdrill._internal.judge.data_model import FileGroup
 from swarmdrill._internal.judge.moments import Fate, fate_of
 
 
-class Condition(Enum):
+class FileCondition(Enum):
     """The condition of a file's content, compared with the last backup."""
 
     SAME = auto()
@@ -19,38 +19,38 @@ class Condition(Enum):
     DIFFERENT = auto()
 
 
-def condition_of(group: FileGroup) -> Condition:
+def condition_of(group: FileGroup) -> FileCondition:
     condition = _condition_in_time(group)
-    return Condition.SAME if condition is Condition.CHANGING and group.matches_backup_end else condition
+    return FileCondition.SAME if condition is FileCondition.CHANGING and group.matches_backup_end else condition
 
 
-def _condition_in_time(group: FileGroup) -> Condition:
+def _condition_in_time(group: FileGroup) -> FileCondition:
     fate = fate_of(group.moment, is_usual=group.is_usual) if group.moment else Fate.LOST
     if fate is Fate.CHANGED_LATER:
-        return Condition.CHANGING if group.busy else Condition.CHANGED_LATER
+        return FileCondition.CHANGING if group.busy else FileCondition.CHANGED_LATER
     condition = _condition_of_content(group)
-    if fate is Fate.UNPROVEN and condition in (Condition.MISSING, Condition.TRUNCATED, Condition.DIFFERENT):
-        return Condition.UNPROVEN
+    if fate is Fate.UNPROVEN and condition in (FileCondition.MISSING, FileCondition.TRUNCATED, FileCondition.DIFFERENT):
+        return FileCondition.UNPROVEN
     return condition
 
 
-def _condition_of_content(group: FileGroup) -> Condition:
+def _condition_of_content(group: FileGroup) -> FileCondition:
     """Return the first condition that applies. Files that the application writes to may differ, but not shrink."""
     is_file = group.kind == "file"
     # Where no reading came before the application, only a file's times show that the application has updated it.
     is_updated_since_restore = group.inherited and group.rewritten and group.moment in (None, "before-handover")
     match group.content:
         case "same":
-            return Condition.SAME
+            return FileCondition.SAME
         case "absent":
-            return Condition.MISSING
+            return FileCondition.MISSING
         case "emptied" | "shrunk":
-            return Condition.TRUNCATED
+            return FileCondition.TRUNCATED
         case _ if is_file and group.busy:
-            return Condition.CHANGING
+            return FileCondition.CHANGING
         case "earlier" | "returned":
-            return Condition.STALE
+            return FileCondition.STALE
         case "shorter":
-            return Condition.TRUNCATED
+            return FileCondition.TRUNCATED
         case _:
-            return Condition.CHANGING if is_file and is_updated_since_restore else Condition.DIFFERENT
+            return FileCondition.CHANGING if is_file and is_updated_since_restore else FileCondition.DIFFERENT

@@ -9,7 +9,7 @@ from swarmdrill._internal.judge.control_model import ChangeKind, Control, Contro
 from swarmdrill._internal.judge.data_model import FileGroup
 from swarmdrill._internal.judge.database_contents import changes_of, count_matching_rows
 from swarmdrill._internal.judge.database_model import Contents, Database, RowChange, TableDifference
-from swarmdrill._internal.judge.file_conditions import Condition, condition_of
+from swarmdrill._internal.judge.file_conditions import FileCondition, condition_of
 from swarmdrill._internal.judge.moments import Fate
 
 FEW = 10  # rows of a table, or files of a directory
@@ -123,7 +123,7 @@ def _are_rows_new(contents: Contents) -> bool:
 def _are_files_new(groups: Sequence[FileGroup]) -> bool:
     files = [each for each in groups if each.kind == "file" and not each.busy]
     same = [each for each in files if each.content == "same"]
-    changed = (each for each in files if condition_of(each) is Condition.CHANGED_LATER and each.content != "same")
+    changed = (each for each in files if condition_of(each) is FileCondition.CHANGED_LATER and each.content != "same")
     unusual = [each for each in changed if not each.is_usual]
     # A queue that is drained leaves no file either, but nothing takes their place.
     has_files = bool(same) or any(each.content != "absent" for each in unusual)

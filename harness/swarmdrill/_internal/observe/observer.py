@@ -46,9 +46,9 @@ from swarmdrill._internal.lab.workload.objects import list_object_names
 from swarmdrill._internal.lab.workload.probes import ProbeService, supports_vips
 from swarmdrill._internal.observe import raft_logs
 from swarmdrill._internal.observe.addresses import find_cut_off_nodes, read_advertised_addresses
-from swarmdrill._internal.observe.comparison.ignored_fields import SERVICE_HISTORY_FIELDS
 from swarmdrill._internal.observe.engine_state import swarm_state
-from swarmdrill._internal.observe.processes import Process, read_processes, select_unfinished
+from swarmdrill._internal.observe.ignored_fields import SERVICE_HISTORY_FIELDS
+from swarmdrill._internal.observe.processes import RoleProcess, read_processes, select_unfinished
 from swarmdrill._internal.observe.state import read_cluster_state
 from swarmdrill._internal.observe.tasks import Container, TaskReader, hash_mounted_files
 from swarmdrill._internal.observe.traffic import send_traffic
@@ -219,7 +219,7 @@ class Observer:
     read_registry: Callable[[], Mapping[str, str]] | None = None  # returns the image ids in the lab's registry
     tests_network: bool = field(default=True, kw_only=True)  # test service discovery and traffic
     # Those of the healthy swarm. Without them, `find_unfinished_work` finds nothing.
-    usual_processes: frozenset[Process] = field(default=frozenset(), kw_only=True)
+    usual_processes: frozenset[RoleProcess] = field(default=frozenset(), kw_only=True)
     _created_at: float = field(default_factory=time.time)  # serves as the end of the action under test
     # The latest readings of `observe_basics`, which `add_details` reuses.
     _machines: Mapping[str, _MachineStatus] = field(default_factory=dict)
@@ -280,7 +280,7 @@ class Observer:
                 result = self._test_scheduling(result)
         return replace(result, unread=dict(self._read_errors))
 
-    def list_processes(self, basics: Observation) -> list[Process]:
+    def list_processes(self, basics: Observation) -> list[RoleProcess]:
         """List the processes of the machines that answer. `basics` is the latest result of `observe_basics`."""
         processes = []
         with trace.hiding_command_output(), trace.polling():
@@ -289,7 +289,7 @@ class Observer:
                     processes += read_processes(machine, self._running_containers)
         return processes
 
-    def find_unfinished_work(self, basics: Observation) -> list[Process]:
+    def find_unfinished_work(self, basics: Observation) -> list[RoleProcess]:
         """Return the processes that the action under test may have left running in the background."""
         if not self.usual_processes:
             return []

@@ -18,7 +18,7 @@ _CONTAINER_ID = re.compile(r"[0-9a-f]{64}")
 
 
 @dataclass(frozen=True)
-class Process:
+class RoleProcess:
     """A process, which equals another that has the same role on any machine."""
 
     name: str
@@ -28,25 +28,27 @@ class Process:
     seconds: int = field(compare=False)  # its age
 
 
-def read_processes(machine: Machine, containers: Sequence[Container]) -> list[Process]:
+def read_processes(machine: Machine, containers: Sequence[Container]) -> list[RoleProcess]:
     """List a machine's processes, without the kernel's and the drill's. Raises LabBroken."""
     service_by_id = {PurePosixPath(each.directory).name: each.service for each in containers}
     return list(_parse(machine.shell.quietly(LIST_COMMAND), machine.name, service_by_id))
 
 
-def select_unfinished(processes: Sequence[Process], usual: frozenset[Process], seconds: float) -> list[Process]:
+def select_unfinished(
+    processes: Sequence[RoleProcess], usual: frozenset[RoleProcess], seconds: float
+) -> list[RoleProcess]:
     """Return the lasting processes that began in the last `seconds`, and that the healthy swarm does not have."""
     return [each for each in processes if _SHORTEST_SECONDS <= each.seconds <= seconds + 1 and each not in usual]
 
 
-def _parse(output: str, machine: str, service_by_id: Mapping[str, str]) -> Iterator[Process]:
+def _parse(output: str, machine: str, service_by_id: Mapping[str, str]) -> Iterator[RoleProcess]:
     rows = [row for line in output.splitlines() if len(row := line.split(maxsplit=5)) == 6]
     name_by_pid = {row[0]: row[-1] for row in rows}
     for _pid, parent_pid, seconds, state, cgroups, name in rows:
         owner = _find_owner(cgroups, service_by_id)
         is_own = owner.startswith(OWN_PREFIX) and not owner.startswith(_STEP_UNIT_PREFIX)
         if not is_own and not state.startswith("Z"):  # a zombie has ended
-            yield Process(name, name_by_pid.get(parent_pid, ""), owner, machine, int(seconds))
+            yield RoleProcess(name, name_by_pid.get(parent_pid, ""), owner, machine, int(seconds))
 
 
 def _find_owner(cgroups: str, service_by_id: Mapping[str, str]) -> str:

@@ -1,1 +1,1 @@
-"""Provide the stages that `certify`, `verify` and `upgrade` share: check, deploy, back up, restore and sign."""
+"""Provide the stages of a drill: deploy, back up, cause the disaster, restore, wait and measure."""

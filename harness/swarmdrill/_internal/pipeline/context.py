@@ -5,6 +5,16 @@ from copy import copy
 from dataclasses import dataclass, field, replace
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.data.kept_volumes import with_keep_paths
+from swarmdrill._internal.data.tracker import DataTracker
+from swarmdrill._internal.data.traffic import Traffic
+from swarmdrill._internal.execution import servers
+from swarmdrill._internal.execution.health_intervals import IntervalShortener, shortened_fields
+from swarmdrill._internal.execution.procedure import UserProcedure, create_procedure
+from swarmdrill._internal.execution.roles import MachineRoles
+from swarmdrill._internal.execution.service_steps import ProcedureRunner
+from swarmdrill._internal.execution.steps import StepRunner
+from swarmdrill._internal.execution.supplied_images import SuppliedImage
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, Observation, ProbeResult, Service
 from swarmdrill._internal.judge.reasons import Reason
@@ -14,29 +24,19 @@ from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.probes import ProbeService
-from swarmdrill._internal.observe.processes import Process
+from swarmdrill._internal.observe.processes import RoleProcess
 from swarmdrill._internal.observe.tasks import TaskReader
-from swarmdrill._internal.pipeline.accept_rules import accepted_fields
-from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.data.kept_volumes import with_keep_paths
-from swarmdrill._internal.pipeline.data.tracker import DataTracker
-from swarmdrill._internal.pipeline.data.traffic import Traffic
-from swarmdrill._internal.pipeline.execution import servers
-from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener, shortened_fields
-from swarmdrill._internal.pipeline.execution.procedure import UserProcedure, create_procedure
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles
-from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
-from swarmdrill._internal.pipeline.execution.steps import StepRunner
-from swarmdrill._internal.pipeline.execution.supplied_images import SuppliedImage
+from swarmdrill._internal.pipeline.backup_transfer import TakenBackup
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
 from swarmdrill._internal.pipeline.monitoring.canary import CanaryObjects
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
 from swarmdrill._internal.pipeline.outcome import Disruption, DrillCourse
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName, Drill, LoadedDrill
-from swarmdrill._internal.pipeline.request.python_procedure import ProcedureClass
+from swarmdrill._internal.request.accept_rules import accepted_fields
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.drill_file import DisasterName, Drill, LoadedDrill
+from swarmdrill._internal.request.python_procedure import ProcedureClass
 
 PROBE_WAIT_SECONDS = 120
 _MAX_PROBE_SLOWDOWN = 5.0
@@ -107,9 +107,9 @@ class DrillContext:
         cls, request: DrillRequest, cluster: Cluster, client: Machine, ignored_fields: Sequence[IgnoredField] = ()
     ) -> "DrillContext":
         """Create the context of a drill on these machines. `ignored_fields` adds to drill.yaml's `judge.accept`."""
-        if not all(each.startswith("/") for each in request.drill.drill.keep):
+        if not all(each.startswith("/") for each in request.drill.spec.keep):
             request = replace(request, drill=with_keep_paths(request.drill, request.stacks, cluster.managers[0]))
-        drill, stacks = request.drill.drill, request.stacks
+        drill, stacks = request.drill.spec, request.stacks
         declared = DeclaredData(request.drill, stacks)
         directory = cluster.lab.directory
 
@@ -145,8 +145,8 @@ class DrillContext:
 
     def fork(self, request: DrillRequest) -> "DrillContext":
         """Return a context with a copy of the results so far, and with the restore of `request`."""
-        loaded, edited = self.request.drill, request.drill.drill
-        drill = loaded.drill.model_copy(update={"restore": edited.restore, "carry": edited.carry})
+        loaded, edited = self.request.drill, request.drill.spec
+        drill = loaded.spec.model_copy(update={"restore": edited.restore, "carry": edited.carry})
         step_runner = copy(self.step_runner)
         step_runner.runs, step_runner.remarks = [*step_runner.runs], [*step_runner.remarks]
         return replace(
@@ -172,8 +172,8 @@ class DrillContext:
         return self.roles.cluster
 
     @property
-    def drill(self) -> Drill:
-        return self.request.drill.drill
+    def spec(self) -> Drill:
+        return self.request.drill.spec
 
     @property
     def declared(self) -> DeclaredData:
@@ -187,7 +187,7 @@ class DrillContext:
     @property
     def requires_same_ids(self) -> bool:
         """Whether objects must keep their ids, as they do when restored rather than recreated."""
-        return self.drill.judge.ids == "same"
+        return self.spec.judge.ids == "same"
 
     def assign_roles(self, roles: MachineRoles) -> None:
         """Run steps on these machines from now on, and monitor them."""
@@ -215,7 +215,7 @@ class Deployment:
     image_ids: Mapping[str, str] = field(default_factory=dict)  # by image name
     canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
     supplied_images: Mapping[str, SuppliedImage] = field(default_factory=dict)  # by service
-    usual_processes: frozenset[Process] = field(default=frozenset(), kw_only=True)  # those that ran at the baseline
+    usual_processes: frozenset[RoleProcess] = field(default=frozenset(), kw_only=True)  # those that ran at the baseline
     has_lab_history: bool = field(default=False, kw_only=True)  # False for a restored real swarm, which has its own
 
     @property

@@ -10,6 +10,19 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.base.waiting import Answer, done_if
+from swarmdrill._internal.execution import logins, network, prerequisites, provisioning, servers
+from swarmdrill._internal.execution.health import require_healthy_lab
+from swarmdrill._internal.execution.images.loading import replaces_built_in
+from swarmdrill._internal.execution.images.sharing import share_images
+from swarmdrill._internal.execution.resource_limits import describe_unenforced_limits
+from swarmdrill._internal.execution.steps import require_steps_succeeded
+from swarmdrill._internal.execution.supplied_images import (
+    describe_aliases,
+    find_replaced_images,
+    may_reach_registry,
+    protect_from_pulls,
+)
+from swarmdrill._internal.execution.task_output import select_task_output
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.observation import Observation
 from swarmdrill._internal.judge.services import fails_to_start, is_deployed
@@ -21,27 +34,14 @@ from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, Deployment, DrillContext
 from swarmdrill._internal.pipeline.deployed_checks import require_shells, showing_task_errors
 from swarmdrill._internal.pipeline.earlier_tasks import create_earlier_tasks
-from swarmdrill._internal.pipeline.execution import logins, network, prerequisites, provisioning, servers
-from swarmdrill._internal.pipeline.execution.images.loading import replaces_built_in
-from swarmdrill._internal.pipeline.execution.images.sharing import share_images
-from swarmdrill._internal.pipeline.execution.resource_limits import describe_unenforced_limits
-from swarmdrill._internal.pipeline.execution.steps import require_steps_succeeded
-from swarmdrill._internal.pipeline.execution.supplied_images import (
-    describe_aliases,
-    find_replaced_images,
-    may_reach_registry,
-    protect_from_pulls,
-)
-from swarmdrill._internal.pipeline.execution.task_output import select_task_output
-from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.history import ageing_raft_log
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
 from swarmdrill._internal.pipeline.monitoring.canary import CANARY, CanaryObjects
 from swarmdrill._internal.pipeline.monitoring.monitor import DRILL_LABEL
 from swarmdrill._internal.pipeline.recovery import create_observer, record_baseline, wait_until_deployed
-from swarmdrill._internal.pipeline.request.disaster_traits import StateImpact, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
+from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
+from swarmdrill._internal.request.drill_file import DisasterName
+from swarmdrill._internal.request.stacks.substitutes import STAND_IN_IMAGE
 
 # Task errors that no retry fixes. The lookahead exempts unavailable nodes and ports in use, which may be temporary.
 _FAILS_ON_EVERY_NODE = re.compile(
@@ -77,10 +77,10 @@ def deploy_workload(
     context.task_reader.output_filter = select_task_output
     with servers.attribute_errors_to_failed_servers(context.cluster):
         _prepare_lab(context, loaded_images, on_lab_ready)
-        supplied_images = protect_from_pulls(request.stacks, context.roles, can_pull=may_reach_registry(context.drill))
+        supplied_images = protect_from_pulls(request.stacks, context.roles, can_pull=may_reach_registry(context.spec))
         context.step_runner.remarks += describe_aliases(request.stacks)
         canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
-        provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.as_host)
+        provisioning.deploy(context.spec, request.stacks, context.roles, host_mode_ports=request.as_host)
         context.journal.unenforced_limits = describe_unenforced_limits(context.cluster.managers[0])
         context.monitor.start()
         if probe_restarts_last:
@@ -96,7 +96,7 @@ def deploy_workload(
 
 
 def _prepare_lab(context: DrillContext, loaded_images: Collection[str], on_lab_ready: Callable[[], None]) -> None:
-    roles, drill, request = context.roles, context.drill, context.request
+    roles, drill, request = context.roles, context.spec, context.request
     # This may form the swarm again, so it precedes every change to the swarm.
     loaded_images = loaded_images or share_images(request.drill, request.stacks, roles.cluster)
     if drill.lab.swarm_init_options:
@@ -121,7 +121,7 @@ def _record_deployment(deployment: Deployment, observer: Observer, ageing: Abstr
     """Wait until the services run and the probes pass, then add the baseline."""
     context = deployment.context
     # Setup steps may give only some nodes what a task needs.
-    cannot_start = partial(is_permanent_task_error, nodes_differ=context.drill.has_setup_steps)
+    cannot_start = partial(is_permanent_task_error, nodes_differ=context.spec.has_setup_steps)
     try:
         _seed_and_watch_tasks(deployment, observer, cannot_start, ageing)
         deployment = _calibrate_probes(deployment)
@@ -153,9 +153,9 @@ def _seed_and_watch_tasks(
     The backup never overlaps this watch, because it would get the blame for a task that crashes by itself.
     """
     context = deployment.context
-    stable_for = context.drill.judge.stable_for or 0
+    stable_for = context.spec.judge.stable_for or 0
     wait = partial(wait_until_deployed, observer, cannot_start, stable_for, watched=set())
-    trusts_health_checks = context.declared.lists_data or bool(context.drill.data.seed)
+    trusts_health_checks = context.declared.lists_data or bool(context.spec.data.seed)
     wait_until_ready = partial(wait, trusts_health_checks=trusts_health_checks and not stable_for)
     with ageing:  # it ends before the seed, so that no step of the user's sees it
         are_stable = wait_until_ready()

@@ -5,16 +5,16 @@ from contextlib import contextmanager, suppress
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.execution.health import require_healthy_lab
+from swarmdrill._internal.execution.service_steps import NO_SHELL
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.observation import Observation
 from swarmdrill._internal.judge.services import fails_to_start, never_ran, task_error
 from swarmdrill._internal.lab.workload.services import list_task_containers
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.execution.service_steps import NO_SHELL
-from swarmdrill._internal.pipeline.health import require_healthy_lab
-from swarmdrill._internal.pipeline.request.drill_file import Drill
-from swarmdrill._internal.pipeline.stacks.resolved import KeyPath
+from swarmdrill._internal.request.drill_file import Drill
+from swarmdrill._internal.request.stacks.resolved import KeyPath
 
 
 def require_running_service(context: DrillContext, baseline: Observation) -> None:
@@ -55,7 +55,7 @@ def showing_task_errors(observer: Observer) -> Iterator[None]:
 def require_shells(context: DrillContext) -> None:
     """Raise UsageProblem if a data step, query or probe is to run in a service that has no `sh`."""
     declared = context.declared
-    uses = reversed([*_list_shell_uses(context.drill)])
+    uses = reversed([*_list_shell_uses(context.spec)])
     first_use = {service: key for key, name in uses if name for service in declared.resolve_services(name)}
     for machine in context.cluster.machines:
         for task in list_task_containers(machine) if first_use else ():

@@ -11,8 +11,8 @@ from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.recovery import create_observer
-from swarmdrill._internal.pipeline.request.disaster_traits import StateImpact, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
+from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
+from swarmdrill._internal.request.drill_file import DisasterName
 
 
 def assess_state_impact(deployment: Deployment, disaster: DisasterName | None, baseline: Baseline) -> StateImpact:

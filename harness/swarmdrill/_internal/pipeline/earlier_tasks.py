@@ -12,20 +12,20 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.waiting import Answer, done_if
+from swarmdrill._internal.data.containers import ContainerMount, RunningContainer, all_containers
+from swarmdrill._internal.data.databases.discovery import list_entries, mount_holding
+from swarmdrill._internal.data.databases.first_start import ServerStarts
+from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.observation import OWN_PREFIX, STABLE_SECONDS, Observation, Service
 from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS, seconds_until_stable, stable_tasks
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, DrillContext
-from swarmdrill._internal.pipeline.data.containers import ContainerMount, RunningContainer, all_containers
-from swarmdrill._internal.pipeline.data.databases.discovery import list_entries, mount_holding
-from swarmdrill._internal.pipeline.data.databases.first_start import ServerStarts
-from swarmdrill._internal.pipeline.data.declared import DeclaredData, anonymous_volume_name, matches_template
-from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.history import making_history
 from swarmdrill._internal.pipeline.monitoring import probes
-from swarmdrill._internal.pipeline.request.drill_file import Probe
 from swarmdrill._internal.pipeline.task_restarts import find_obstacle, restarting_tasks
+from swarmdrill._internal.request.declared import DeclaredData, anonymous_volume_name, matches_template
+from swarmdrill._internal.request.drill_file import Probe
 
 
 def create_earlier_tasks(context: DrillContext, observer: Observer, servers: ServerStarts) -> bool:

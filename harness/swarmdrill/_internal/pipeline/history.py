@@ -16,13 +16,13 @@ from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.base.waiting import Answer, done_if
+from swarmdrill._internal.execution.roles import wait_for_leader
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.engine import SOCKET
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.raft_history import list_reachable_managers, write_raft_snapshot
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 
 _FIRST_SEGMENT = f"{0:016x}-{0:016x}.wal"
 _FILL_SECONDS, _DELETE_SECONDS = 180, 30
@@ -60,7 +60,7 @@ def ageing_raft_log(cluster: Cluster, *, drops_first_segment: bool) -> Iterator[
 
 def _fill_first_segment(manager: Machine) -> None:
     """Raft deletes only whole segments, so snapshots alone would leave a log that starts at its first entry."""
-    program = (files("swarmdrill._internal.pipeline") / "on_machines" / "fill-raft-log").read_text(encoding="utf-8")
+    program = (files("swarmdrill._internal.execution") / "on_machines" / "fill-raft-log").read_text(encoding="utf-8")
     manager.shell.quietly(f"python3 -IS - {SOCKET} {manager.swarm_dir()}/{WAL}", program, timeout=_FILL_SECONDS)
 
 

@@ -13,18 +13,18 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
+from swarmdrill._internal.data.containers import all_containers
+from swarmdrill._internal.data.databases.first_start import START_SECONDS
+from swarmdrill._internal.data.databases.restart_losses import compare_across_restart
+from swarmdrill._internal.data.databases.snapshots import Snapshot
+from swarmdrill._internal.data.databases.tracked import TrackedDatabase
+from swarmdrill._internal.data.long_work import READ, reporting_progress
 from swarmdrill._internal.judge.database_model import NextStart
 from swarmdrill._internal.judge.observation import OWN_PREFIX, Observation
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.data.containers import all_containers
-from swarmdrill._internal.pipeline.data.databases.first_start import START_SECONDS
-from swarmdrill._internal.pipeline.data.databases.restart_losses import compare_across_restart
-from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
-from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
-from swarmdrill._internal.pipeline.data.long_work import READ, reporting_progress
 from swarmdrill._internal.pipeline.task_restarts import find_obstacle, restarting_tasks
 
 _USABLE_SECONDS = 30  # a replica set needs an election before it accepts writes

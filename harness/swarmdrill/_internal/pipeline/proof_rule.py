@@ -13,15 +13,15 @@ from swarmdrill._internal.judge.missing_proof import (
 )
 from swarmdrill._internal.judge.proof import MissingProof, ProofRule
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.request.disaster_traits import DataImpact, LostMachines, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.pipeline.stacks.placement import Nodes, eligible_nodes
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.disaster_traits import DataImpact, LostMachines, traits_of
+from swarmdrill._internal.request.drill_file import DisasterName
+from swarmdrill._internal.request.stacks.placement import Nodes, eligible_nodes
 
 
 def read_proof_rule(declared: DeclaredData) -> ProofRule:
     accepted = (name for entry in declared.data.accept_unproven for name in _resolve(entry, declared))
-    return ProofRule(declared.drill.drill.requires_proof, frozenset(accepted))
+    return ProofRule(declared.drill.spec.requires_proof, frozenset(accepted))
 
 
 def _resolve(entry: str, declared: DeclaredData) -> set[str]:
@@ -57,7 +57,7 @@ def assess_proof(
     rule = read_proof_rule(declared)
     unexplained = (each for restore in other_restores for each in find_unexplained_changes(restore))
     missing = rule.apply([*find_missing_proof(checkpoints), *unexplained, *_find_skipped_steps(declared)])
-    if declared.drill.drill.strict and not rule.is_required:
+    if declared.drill.spec.strict and not rule.is_required:
         names = {str(each.store) for each in list_unproven_stores(checkpoints, strict_only=True)}
         missing = tuple(each.refuse() if each.name in names else each for each in missing)
     return missing, rule.apply(find_untested_data(checkpoints[-1]))
@@ -77,7 +77,7 @@ def _find_skipped_steps(declared: DeclaredData) -> Iterator[MissingProof]:
 
 def warn_of_untested_data(declared: DeclaredData, nodes: Nodes) -> Iterator[Message]:
     """Name the listed data that none of the disasters can destroy, wherever its tasks run."""
-    drill, accepted = declared.drill.drill, read_proof_rule(declared).accepted
+    drill, accepted = declared.drill.spec, read_proof_rule(declared).accepted
     writable: dict[str, set[str]] = defaultdict(set)  # by service
     for mount in (each for each in declared.mounts if not each.read_only):
         writable[mount.service].add(mount.name)

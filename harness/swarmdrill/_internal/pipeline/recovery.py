@@ -9,6 +9,8 @@ from functools import partial
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import Message, join_messages, message, summarize_error
 from swarmdrill._internal.base.waiting import Answer, Done, Never, NotYet
+from swarmdrill._internal.execution import servers
+from swarmdrill._internal.execution.health_intervals import IntervalShortener
 from swarmdrill._internal.judge import checks as judge_checks
 from swarmdrill._internal.judge.engine_log import find_crash
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, STABLE_SECONDS, Baseline, Observation, Service
@@ -26,9 +28,7 @@ from swarmdrill._internal.lab.swarm.replies import is_leaderless_error
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILITY_POLL_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
-from swarmdrill._internal.pipeline.execution import servers
-from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
-from swarmdrill._internal.pipeline.stacks.undone_substitutions import require_substitutions_kept
+from swarmdrill._internal.request.stacks.undone_substitutions import require_substitutions_kept
 
 # A network path that still fails after this long is recorded as not working in the baseline.
 _PATH_WAIT_SECONDS = 15
@@ -53,8 +53,8 @@ class _DrillObserver(Observer):
 def create_observer(deployment: Deployment, since: float) -> Observer:
     """Create an observer that also reads the drill's probes, its data and the lab's registry."""
     context = deployment.context
-    registry = servers.registry_of(context.drill, context.roles.client)
-    images = servers.hosted_images(context.drill, context.request.stacks) if registry else []
+    registry = servers.registry_of(context.spec, context.roles.client)
+    images = servers.hosted_images(context.spec, context.request.stacks) if registry else []
     return _DrillObserver(
         context.cluster,
         since,
@@ -205,7 +205,7 @@ def check_recovery(
     """
     if checks == judge_checks.ALL_CHECKS:
         # The drill file's `judge.stable_for` can lengthen the time that tasks must stay up. Extend the timeout too.
-        extra_seconds = max((context.drill.judge.stable_for or 0) - baseline.stable_seconds, 0)
+        extra_seconds = max((context.spec.judge.stable_for or 0) - baseline.stable_seconds, 0)
         baseline = replace(baseline, stable_seconds=baseline.stable_seconds + extra_seconds)
         seconds += extra_seconds
     checkpoint = wait_for_recovery(

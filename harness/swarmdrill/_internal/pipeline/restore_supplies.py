@@ -11,13 +11,13 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePosixPath
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.data.locations import paths_held_by, to_node_path, with_server_paths
+from swarmdrill._internal.data.share_loss import describe_backups_on
+from swarmdrill._internal.execution import prerequisites, provisioning
 from swarmdrill._internal.lab.servers.shares import find_share, list_shares, require_own
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.backups import transfer
+from swarmdrill._internal.pipeline import backup_transfer
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.data.locations import paths_held_by, to_node_path, with_server_paths
-from swarmdrill._internal.pipeline.data.share_loss import describe_backups_on
-from swarmdrill._internal.pipeline.execution import prerequisites, provisioning
 
 
 def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
@@ -26,7 +26,7 @@ def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
     assumptions: list[Message] = []
     replacements = [machine for machine in roles.cluster.machines if machine.name in roles.replacement_names]
     if replacements:
-        left_empty = ["/"] if context.drill.strict else context.data_tracker.listed_paths()
+        left_empty = ["/"] if context.spec.strict else context.data_tracker.listed_paths()
         provisioning.provision(
             context.request.drill, roles, replacements, stacks=context.request.stacks, excluded_paths=left_empty
         )
@@ -36,7 +36,7 @@ def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
     assumptions += describe_backups_on(context.data_tracker.lost_shares, context.declared)
     if roles.predecessors:  # some replacements have new names and addresses
         context.monitor.start_network_probes()
-    return assumptions if context.drill.strict else [*_upload_backup(context), *assumptions]
+    return assumptions if context.spec.strict else [*_upload_backup(context), *assumptions]
 
 
 def _list_spared_backups(context: DrillContext, *, has_lost_nodes: bool) -> list[str]:
@@ -44,7 +44,7 @@ def _list_spared_backups(context: DrillContext, *, has_lost_nodes: bool) -> list
     shares, lost_shares = list_shares(context.cluster.lab), context.data_tracker.lost_shares
     volumes = context.request.drill.kept_volumes
     spared = []
-    for path in context.drill.keep:
+    for path in context.spec.keep:
         if share := find_share(to_node_path(path, shares), shares):
             is_spared = bool(lost_shares) and share not in lost_shares
         else:
@@ -56,7 +56,7 @@ def _list_spared_backups(context: DrillContext, *, has_lost_nodes: bool) -> list
 
 def _upload_backup(context: DrillContext) -> Iterator[Message]:
     """Upload the last backup's files where they are missing or changed, and yield the assumptions that this makes."""
-    roles, keep_paths = context.roles, context.drill.keep
+    roles, keep_paths = context.roles, context.spec.keep
     backups_by_old_name = context.journal.backups[-1].machine_backups
     shares = list_shares(roles.cluster.lab)
     require_own(roles.cluster, shares)
@@ -72,9 +72,11 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
         if backup is None:
             return ()
         paths = paths_held_by(machine, keep_paths, shares)
-        changed = transfer.changed_paths(backup, transfer.list_files(machine, paths), paths, skipped_binds)
+        changed = backup_transfer.changed_paths(
+            backup, backup_transfer.list_files(machine, paths), paths, skipped_binds
+        )
         if changed or machine.name in roles.replacement_names:
-            transfer.upload(machine, backup, paths, skipped_binds)
+            backup_transfer.upload(machine, backup, paths, skipped_binds)
         # `describe_backups_on` reports those on a lost share.
         lost_shares = context.data_tracker.lost_shares
         return [each for each in changed if not find_share(to_node_path(each, shares), lost_shares)]
@@ -106,7 +108,7 @@ def _replacement_assumptions(
     if empty := [entry for entry, has_content in binds.items() if not has_content]:
         yield message("assumes that the paths {paths:,} are created on {machines:,}", paths=empty, machines=nodes)
     in_use = (image for image, services in context.data_tracker.baseline.images.items() if services)
-    if images := [each for each in in_use if not context.drill.servers.hosts_image(each)]:
+    if images := [each for each in in_use if not context.spec.servers.hosts_image(each)]:
         yield message("assumes that {machines:,} can get these images again: {images:,}", machines=nodes, images=images)
-    if files := context.drill.carry:  # the drill's own files
+    if files := context.spec.carry:  # the drill's own files
         yield message("assumes that {machines:,} can get these files again: {files:,}", machines=nodes, files=files)

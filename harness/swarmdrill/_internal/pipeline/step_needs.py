@@ -5,9 +5,9 @@ from collections.abc import Sequence
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.execution.steps import StepRun
-from swarmdrill._internal.pipeline.stacks.images import canonical_image, is_lab_registry, registry_of
+from swarmdrill._internal.execution.steps import StepRun
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.stacks.images import canonical_image, is_lab_registry, registry_of
 
 _NO_TERMINAL = re.compile("the input device is not a TTY|cannot attach stdin to a TTY-enabled container")
 _IMAGE_NOT_LOCAL = re.compile(r"Unable to find image '([^']+)' locally")  # also printed before a pull that works
@@ -60,5 +60,5 @@ def _find_remedy(run: StepRun, errors: Sequence[str], declared: DeclaredData) ->
 def _is_part_of_drill(image: str, declared: DeclaredData) -> bool:
     """Whether the lab had the image, so that the disaster or the procedure has lost it."""
     loaded = {each for stack in declared.stacks.values() for each in stack.adaptation.host_images}
-    is_in_lab_registry = declared.drill.drill.servers.hosts_image(image) or is_lab_registry(registry_of(image))
+    is_in_lab_registry = declared.drill.spec.servers.hosts_image(image) or is_lab_registry(registry_of(image))
     return is_in_lab_registry or canonical_image(image) in loaded

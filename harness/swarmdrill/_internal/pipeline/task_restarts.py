@@ -16,15 +16,15 @@ from typing import Any
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, Never, NotYet
+from swarmdrill._internal.execution.roles import wait_for_leader
+from swarmdrill._internal.execution.service_tasks import ServiceSpec, update_spec
 from swarmdrill._internal.judge.observation import Observation, Service
 from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS, is_crash_looping, stable_tasks, task_error
 from swarmdrill._internal.lab.swarm.api.lists import SERVICES
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
-from swarmdrill._internal.pipeline.execution.service_tasks import ServiceSpec, update_spec
+from swarmdrill._internal.request.declared import DeclaredData
 
 # One task at a time: the node that it leaves then has the fewest tasks of the service, so the scheduler picks it again.
 _UPDATE_CONFIG = {"Parallelism": 1, "Order": "stop-first", "FailureAction": "continue"}

@@ -8,6 +8,7 @@ from typing import Literal
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.data.containers import running_containers
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.task_stops import DOCKER_STOP_SECONDS, WatchedTask, check_task_stop
@@ -16,7 +17,6 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.data.containers import running_containers
 
 
 @contextmanager

@@ -4,10 +4,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
+from swarmdrill._internal.data.handover.watch import RestoreWatch, watching_restore
+from swarmdrill._internal.data.tracker import DataTracker
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.data.handover.watch import RestoreWatch, watching_restore
-from swarmdrill._internal.pipeline.data.tracker import DataTracker
-from swarmdrill._internal.pipeline.execution.steps import StepRun
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,14 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.pytestplugin.items import needs_cluster, settings_for
-from swarmdrill._internal.pytestplugin.session import FAILED, LOG_MARK, NEXT_ITEM, is_drill, settings_of, worker_id
+from swarmdrill._internal.pytestplugin.session import (
+    FAILED,
+    LOG_MARK,
+    NEXT_ITEM,
+    is_scenario_run,
+    settings_of,
+    worker_id,
+)
 
 if TYPE_CHECKING:
     from swarmdrill._internal.lab.faults.interface import Fault
@@ -29,11 +36,11 @@ def drill_settings(pytestconfig: pytest.Config) -> Settings:
 
 
 @pytest.fixture(scope="session")
-def _swarmdrill_keeper(pytestconfig: pytest.Config, drill_settings: Settings) -> "Iterator[LabManager]":
+def _swarmdrill_lab_manager(pytestconfig: pytest.Config, drill_settings: Settings) -> "Iterator[LabManager]":
     """The `LabManager`, which holds this process's lab from one scenario to the next."""
     from swarmdrill._internal.pytestplugin import lab_manager  # noqa: PLC0415  (it loads the lab)
 
-    if not is_drill(pytestconfig):
+    if not is_scenario_run(pytestconfig):
         error = message(
             "in a parallel session, only a @scenario can use a cluster: import the decorator from "
             "swarmdrill.api in the test file itself, or use -n0"
@@ -46,10 +53,10 @@ def _swarmdrill_keeper(pytestconfig: pytest.Config, drill_settings: Settings) ->
 
 @pytest.fixture
 def cluster(
-    request: pytest.FixtureRequest, _swarmdrill_keeper: "LabManager", drill_settings: Settings
+    request: pytest.FixtureRequest, _swarmdrill_lab_manager: "LabManager", drill_settings: Settings
 ) -> "Iterator[Cluster]":
     """A cluster with an empty swarm. Whatever the scenario leaves on it is removed afterwards."""
-    manager = _swarmdrill_keeper
+    manager = _swarmdrill_lab_manager
     try:
         cluster = manager.cluster(settings_for(request.node, drill_settings))
         request.node.stash[LOG_MARK] = cluster.mark_logs()

@@ -21,7 +21,7 @@ PROCEDURE_FIXTURE = "procedure"
 BASE_SECONDS = 15.0
 RESTART_SECONDS = 20.0
 # Seconds to take a lab down and boot another, while nine others run on two cores (10 to 60 s on 2026-12-19).
-# Too high a value hardly delays the end of a drill; too low a value does (test_scheduler.py).
+# Too high a value hardly delays the end of a run; too low a value does (test_scheduler.py).
 LAB_REPLACEMENT_SECONDS = 50.0
 
 

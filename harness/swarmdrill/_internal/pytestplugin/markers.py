@@ -113,7 +113,7 @@ def scenario(
     restarts: int = 0,
     revision: int | None = None,
 ) -> Callable[[F], F]:
-    """Mark a test function as a scenario: a drill on a lab, whose results are stored under its id.
+    """Mark a test function as a scenario: a test on a lab, whose results are stored under its id.
 
     Args:
         id: the permanent name in stored results: `restore-one`. The file and the function may be renamed.

@@ -1,4 +1,4 @@
-"""Report a drill session: live progress, a line per scenario, the summary, stored results and the HTML report.
+"""Report a scenario run: live progress, a line per scenario, the summary, stored results and the HTML report.
 
 With xdist, workers run the scenarios and send pytest's reports to the controller, which prints and stores the results.
 `_worker_id` is empty except in a worker. A job is a session that a command such as `certify` runs for its own use.
@@ -59,7 +59,7 @@ from swarmdrill._internal.reports.transcript import Transcript
 
 
 class Reporting:
-    """The reporting plugin of every process in a drill. Workers leave the summary and stored run to the controller."""
+    """The reporting plugin of every process in a run. Workers leave the summary and stored run to the controller."""
 
     def __init__(self, config: pytest.Config, settings: Settings) -> None:
         self._config = config

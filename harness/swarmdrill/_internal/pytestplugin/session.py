@@ -1,4 +1,4 @@
-"""Query a pytest session: its settings, whether it is a drill (runs scenarios in labs), and its xdist role."""
+"""Query a pytest session: its settings, whether it is a scenario run, and its xdist role."""
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
@@ -28,8 +28,8 @@ PAUSE_PROMPT = pytest.StashKey[Callable[[], None]]()  # replaces the plain wait 
 NEXT_ITEM = pytest.StashKey[pytest.Item | None]()  # None after the last item
 RAN_TO_END = pytest.StashKey[bool]()  # the scenario returned, and so gave all its verdicts
 LOG_MARK: "pytest.StashKey[LogMark]" = pytest.StashKey()  # the position in the engines' logs at the scenario's start
-# The `workerinput` key by which a controller tells its workers that the session is a drill.
-IS_DRILL_KEY = "swarmdrill_drills"
+# The `workerinput` key by which a controller tells its workers that the session is a scenario run.
+IS_SCENARIO_RUN_KEY = "swarmdrill_scenario_run"
 _SETTINGS = pytest.StashKey[Settings]()
 
 
@@ -111,14 +111,14 @@ def _ini_reader(config: pytest.Config) -> Callable[[str], str | None]:
     return lambda key: resolve_ini_path(config.inipath, key, config.getini(key))
 
 
-def is_drill(config: pytest.Config) -> bool:
-    """Whether `drill.begin_drill` has made this session a drill."""
+def is_scenario_run(config: pytest.Config) -> bool:
+    """Whether `scenario_run.begin_scenario_run` has made this session a scenario run."""
     return config.stash.get(IS_DRILL, False)
 
 
-def is_drill_worker(config: pytest.Config) -> bool:
-    """Whether this is a worker whose controller has begun a drill."""
-    return bool(worker_input_of(config).get(IS_DRILL_KEY))
+def is_scenario_worker(config: pytest.Config) -> bool:
+    """Whether this is a worker whose controller has begun a run."""
+    return bool(worker_input_of(config).get(IS_SCENARIO_RUN_KEY))
 
 
 def is_xdist_controller(config: pytest.Config) -> bool:

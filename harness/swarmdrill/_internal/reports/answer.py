@@ -39,12 +39,12 @@ class Label(Enum):
         self.word = word
         self.colour = colour
 
-    def rows(self, texts: Iterable[str]) -> list["Row"]:
+    def rows(self, texts: Iterable[str]) -> list["AnswerRow"]:
         """Return a row with this label for each distinct text that is not empty."""
         return [(self, text) for text in dict.fromkeys(texts) if text]
 
 
-Row = tuple[Label, str]
+AnswerRow = tuple[Label, str]
 
 
 @dataclass(frozen=True)
@@ -82,7 +82,7 @@ class Answer:
     """
 
     headline: str
-    rows: Sequence[Row] = ()
+    rows: Sequence[AnswerRow] = ()
     section: str = ""  # the id of the part of the HTML page that has the evidence
 
     def format(self, style: Style = PLAIN, language: str | None = None) -> Iterator[str]:
@@ -123,7 +123,7 @@ def format_details(lines: Iterable[str], style: Style) -> Iterator[str]:
         yield from (margin + _INDENT + each for each in others)
 
 
-def fix_rows(advice: Iterable[str]) -> list[Row]:
+def fix_rows(advice: Iterable[str]) -> list[AnswerRow]:
     return Label.FIX.rows(map(from_stored_text, advice))
 
 

@@ -17,7 +17,7 @@ from swarmdrill._internal.base.messages import message
 
 RUN_ID_PATTERN = r"\d{8}T\d{6}Z-.+-[0-9a-f]{6}"  # see `reports.results.records.new_run_id`
 # The file names and first characters of each process's streams (`reports.transcript`). After a merge, the names include
-# the run id (`reports.fleet.merged_files`).
+# the run id (`reports.shards.merged_files`).
 _STREAMS = (
     (re.compile(rf"events(-{RUN_ID_PATTERN})?(-gw\d+)?\.jsonl"), '{"event": "'),
     (re.compile(rf"transcript(-{RUN_ID_PATTERN})?(-gw\d+)?\.txt"), "Times are UTC. Began "),

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.proof import MissingProof, Ruling
-from swarmdrill._internal.reports.answer import Label, Row, fix_rows, with_id
+from swarmdrill._internal.reports.answer import AnswerRow, Label, fix_rows, with_id
 
 
 def qualify_headline(
@@ -31,7 +31,7 @@ def qualify_headline(
     return message("{verdict} ({gaps:;})", verdict=headline, gaps=parts) if parts else headline
 
 
-def proof_rows(missing: Sequence[MissingProof], *, has_passed: bool, has_failed: bool) -> Iterator[Row]:
+def proof_rows(missing: Sequence[MissingProof], *, has_passed: bool, has_failed: bool) -> Iterator[AnswerRow]:
     """Yield the reason and the next step for each missing proof, and how to get a pass that counts."""
     deciding = [each for each in missing if each.ruling is Ruling.REFUSED and not has_failed]
     for next_step in dict.fromkeys(each.next_step for each in missing):

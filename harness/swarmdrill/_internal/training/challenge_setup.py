@@ -21,10 +21,10 @@ from swarmdrill._internal.lab.workload import stuck_networks
 from swarmdrill._internal.lab.workload.canaries import Canaries
 from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.members import autolock, membership
-from swarmdrill._internal.observe.comparison.ignored_fields import SERVICE_HISTORY_FIELDS
+from swarmdrill._internal.observe.ignored_fields import SERVICE_HISTORY_FIELDS
 from swarmdrill._internal.observe.recovery.rejections import machines_stuck_with, read_probe_task_errors
-from swarmdrill._internal.observe.recovery.timing import STUCK_SECONDS
 from swarmdrill._internal.observe.state import ClusterState, read_cluster_state
+from swarmdrill._internal.scenario_support.recovery_timing import STUCK_SECONDS
 from swarmdrill._internal.training import data_service, setup_actions
 from swarmdrill._internal.training.baseline import save_baseline
 from swarmdrill._internal.training.challenge import ActionScript, Challenge, Script, StepsResult, TrainingStep

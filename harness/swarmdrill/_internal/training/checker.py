@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.workload.network import ProbeTimeout
 from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.lab.workload.stuck_networks import STALE_INTERFACE_ERROR, read_task_errors
 from swarmdrill._internal.observe import raft_logs
-from swarmdrill._internal.observe.comparison.ignored_fields import SERVICE_HISTORY_FIELDS
+from swarmdrill._internal.observe.ignored_fields import SERVICE_HISTORY_FIELDS
 from swarmdrill._internal.observe.state import ClusterState, compare_states, read_cluster_state
 from swarmdrill._internal.training import data_service
 from swarmdrill._internal.training.check_result import RepairCheckResult, RepairFinding

@@ -12,9 +12,9 @@ from zlib import crc32
 
 from fakes.simulator.daemon import volume_path
 from fakes.simulator.files import File
+from swarmdrill._internal.agent import protocol
+from swarmdrill._internal.data.databases import remote
 from swarmdrill._internal.judge.database_writes import to_ranges
-from swarmdrill._internal.pipeline.data.databases import remote
-from swarmdrill._internal.pipeline.data.databases.agent import protocol
 
 DATABASE_FILE = f"{volume_path('app_data')}/database"
 

@@ -8,8 +8,8 @@ from fakes.simulator.daemon import volume_path
 from swarmdrill._internal.commands.certify.run import run_drill
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.outcome import STORED_OUTCOME
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import read_drill
 
 VOLUME = volume_path("app_data")
 BACKUP = {"run": f"rm -rf /root/data && cp -a {VOLUME} /root/data"}
@@ -54,7 +54,7 @@ class Drill:
         request = DrillRequest(loaded, {"app": read_compose(project.directory / "compose.yaml", {})})
         self.private_names = request.private_names
         self.outcome = run_drill(
-            request, loaded.drill.disaster_names[0], project.cluster, project.cluster.client_machine
+            request, loaded.spec.disaster_names[0], project.cluster, project.cluster.client_machine
         )
         assert not project.world.unknown_commands
         assert b"confidential" not in STORED_OUTCOME.dump_json(self.outcome)

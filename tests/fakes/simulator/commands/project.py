@@ -28,8 +28,8 @@ from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.pipeline.job import Job, JobError
 from swarmdrill._internal.pipeline.monitoring import monitor
 from swarmdrill._internal.pipeline.monitoring.leader_search import LeaderSearch
-from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source
 from swarmdrill._internal.pytestplugin import jobs
+from swarmdrill._internal.request.stacks.images import ImageSources, Source
 
 WEB = {"image": "nginx:latest", "deploy": {"replicas": 1}, "ports": [{"published": 8080, "target": 80, "mode": "host"}]}
 DATABASE = {

@@ -4,7 +4,7 @@ from fakes.simulator.commands.faults import NO_SPACE, READ_ONLY, BackupShell
 from fakes.simulator.commands.project import Project
 from fakes.simulator.files import ShellError
 from fakes.simulator.handlers import Command
-from swarmdrill._internal.pipeline.execution import servers
+from swarmdrill._internal.execution import servers
 
 _SETTINGS = {"sftp": {"host": "backup.example"}, "s3": {"endpoint": "https://s3.example", "buckets": ["dumps"]}}
 _DIRECTORIES = {"sftp": "/home/backup", "s3": "/buckets"}

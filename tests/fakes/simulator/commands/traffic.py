@@ -5,7 +5,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from fakes.simulator.commands.project import Project
-from swarmdrill._internal.pipeline.data import traffic
+from swarmdrill._internal.data import traffic
 
 
 class FakeTraffic:

@@ -12,7 +12,7 @@ _ON_STDIN = re.compile(r"python3 -\w+ -(?= |$)")
 @cache
 def _sources() -> dict[str, str]:
     package = files("swarmdrill._internal")
-    programs = [*(package / "pipeline" / "on_machines").iterdir(), package / "observe" / "send-traffic"]
+    programs = [*(package / "execution" / "on_machines").iterdir(), package / "observe" / "send-traffic"]
     return {each.name: each.read_text(encoding="utf-8") for each in programs if each.is_file()}
 
 

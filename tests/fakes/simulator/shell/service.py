@@ -78,7 +78,7 @@ def processes(_: "Simulation", daemon: Daemon, match: re.Match[str], stdin: str)
 
 @shell_command(r"pgrep -x dockerd > /dev/null && echo runs .*\nread=(\d+)\n.*")
 def board_status(world: "Simulation", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
-    """Print the status lines that `training.board.node_status` reads."""
+    """Print the status lines that `observe.node_status` reads."""
     logs = [f"{DATA_ROOT}/{name}/{WAL}" for name in daemon.files.names(DATA_ROOT)]
     files = {path: daemon.files.below(path).values() for path in logs if path in daemon.files}
     there = " ".join(f"{path}={''.join(each.digest for each in below)}" for path, below in files.items())

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from swarmdrill._internal.pipeline.backups.transfer import MachineBackup, list_files
+from swarmdrill._internal.pipeline.backup_transfer import MachineBackup, list_files
 
 
 @pytest.mark.parametrize(

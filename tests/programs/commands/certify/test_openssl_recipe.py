@@ -15,8 +15,8 @@ from fakes import ROOT
 from fakes.drilled.certified import write_drill
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.document import build_certificate, digest_input_files
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.reports import signature
+from swarmdrill._internal.request.drill_file import read_drill
 
 CONSOLE_BLOCKS = re.findall(r"^```console\n(.*?)^```", (ROOT / "docs/ci.md").read_text(encoding="utf-8"), re.M | re.S)
 (RECIPE,) = (re.sub(r"^\$ ", "", block, flags=re.M) for block in CONSOLE_BLOCKS if "openssl pkeyutl" in block)
@@ -30,7 +30,7 @@ def signed_dir(tmp_path: Path) -> Path:
     inputs = tuple(digest_input_files(drill, {}, {}))
     # The repeat command has a non-ASCII letter and JSON syntax, which must not confuse the recipe's text processing.
     document = build_certificate(
-        drill, inputs, drill.drill.disasters, (), {}, trial_count=1, repeat_command='é"},"name":"planted'
+        drill, inputs, drill.spec.disasters, (), {}, trial_count=1, repeat_command='é"},"name":"planted'
     )
     signature.generate_key_pair(tmp_path / "ops.key")
     files.write(document, tmp_path / "reports", tmp_path / "ops.key")

@@ -8,6 +8,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from swarmdrill._internal.data import nodes
+from swarmdrill._internal.data.control_changes import find_file_changes, list_later_files
+from swarmdrill._internal.data.file_changes import list_grown_files
+from swarmdrill._internal.data.file_names import name_differing_files
+from swarmdrill._internal.data.manifests import ReferenceManifests
+from swarmdrill._internal.data.restore_record import DataReading, RestoreRecord
+from swarmdrill._internal.data.restore_timeline import Period
+from swarmdrill._internal.data.restored_copies import Original
 from swarmdrill._internal.judge.checks import check_id
 from swarmdrill._internal.judge.control_model import Control, ControlPart
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unproven_data
@@ -16,14 +24,6 @@ from swarmdrill._internal.judge.data_model import DataBaseline, DataState, NodeC
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
-from swarmdrill._internal.pipeline.data import nodes
-from swarmdrill._internal.pipeline.data.control_changes import find_file_changes, list_later_files
-from swarmdrill._internal.pipeline.data.file_changes import list_grown_files
-from swarmdrill._internal.pipeline.data.file_names import name_differing_files
-from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests
-from swarmdrill._internal.pipeline.data.restore_record import DataReading, RestoreRecord
-from swarmdrill._internal.pipeline.data.restore_timeline import Period
-from swarmdrill._internal.pipeline.data.restored_copies import Original
 
 WEB, PLACE = frozenset({"web"}), ("files", "node")
 RESTORE, BOTH, APPLICATION = Period(1, restore_worked=True), Period(1, WEB, restore_worked=True), Period(1, WEB)

@@ -8,15 +8,15 @@ from typing import Any
 
 import pytest
 
+from swarmdrill._internal.data import nodes
+from swarmdrill._internal.data.layouts import find_layout
+from swarmdrill._internal.data.manifests import ReferenceManifests, compare
+from swarmdrill._internal.data.store_use import StoreUse
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState, NodeCopy, QueryResult, Store
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.store_notes import describe_deciding_queries, describe_ignored_files
-from swarmdrill._internal.pipeline.data import nodes
-from swarmdrill._internal.pipeline.data.layouts import find_layout
-from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare
-from swarmdrill._internal.pipeline.data.store_use import StoreUse
 
 BLOCK = "db/01MB9XGC5YZ00BY2HSG5J27NJN"
 WAL, WIPE = "db/wal/00000000", "rm -r db .swarmdrill-marker"

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import pytest
 
 from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.data import locations, share_loss
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.lab.servers import shares
-from swarmdrill._internal.pipeline.data import locations, share_loss
 
 FILES = {"backup/a.tar", "conf[1]/app.ini", "dump.sql"}
 
@@ -55,7 +55,7 @@ def test_the_share_of_another_lab_is_left_alone(cluster, share):
 
 def test_strict_mode_spares_only_the_stores_that_a_local_disk_would_keep(cluster, share):
     stores = [Store("bind", each, share.path + each, share="nas") for each in ("/data", "/conf[1]", "/backup", "")]
-    drill = SimpleNamespace(drill=SimpleNamespace(keep=[f"{share.path}/backup"]))
+    drill = SimpleNamespace(spec=SimpleNamespace(keep=[f"{share.path}/backup"]))
     declared = SimpleNamespace(drill=drill, share_plan=SimpleNamespace(shares=[share]))
     share_loss.lose_backups(cluster, declared, stores[:1], stores)
     assert list_files(share) == {"conf[1]/app.ini"}

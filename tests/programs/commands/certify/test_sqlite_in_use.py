@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
+from swarmdrill._internal.data import nodes
+from swarmdrill._internal.data.layouts import find_sqlite_doubt
+from swarmdrill._internal.data.store_use import StoreUse
 from swarmdrill._internal.judge.data_model import NodeCopy
-from swarmdrill._internal.pipeline.data import nodes
-from swarmdrill._internal.pipeline.data.layouts import find_sqlite_doubt
-from swarmdrill._internal.pipeline.data.store_use import StoreUse
 
 
 def stream_locally(command, *, stdin, stdout, timeout):

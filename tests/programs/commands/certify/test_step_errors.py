@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from swarmdrill._internal.base.messages import NO_MESSAGE
-from swarmdrill._internal.pipeline.execution import background, steps
+from swarmdrill._internal.execution import background, steps
 
 
 def bash(line: str) -> str:

@@ -17,14 +17,14 @@ from typing import Any
 
 import pytest
 
+from swarmdrill._internal.data import nodes
+from swarmdrill._internal.data.damage import files as damaged_files
+from swarmdrill._internal.data.manifests import ReferenceManifests, compare
 from swarmdrill._internal.judge.data import check_data, damage_kind
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState, FileGroup, NodeCopy, Store
 from swarmdrill._internal.judge.database_model import Contents, Database, DatabaseState
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Reason
-from swarmdrill._internal.pipeline.data import nodes
-from swarmdrill._internal.pipeline.data.damage import files as damaged_files
-from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare
 
 NO_CHANGE = ":"  # the shell command that does nothing
 

@@ -8,7 +8,7 @@ from importlib.resources import files
 
 from swarmdrill._internal.commands.verify.drill.data import newest_file_command
 
-WATCHER = str(files("swarmdrill._internal.pipeline") / "on_machines/watch-opens")
+WATCHER = str(files("swarmdrill._internal.execution") / "on_machines/watch-opens")
 
 
 def test_watcher_reports_files_that_are_opened_under_any_name_or_are_missing(tmp_path):

@@ -17,7 +17,7 @@ from product.apt_repository import run, serve
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.cli.upgrades.builds import choose_builds
+from swarmdrill._internal.cli.upgrade.builds import choose_builds
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.host import docker_mirror, tools
 from swarmdrill._internal.lab.machines.build import docker_repository, packages, releases, rootfs, sandbox, sources

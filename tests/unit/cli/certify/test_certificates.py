@@ -14,9 +14,9 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify.certificate import files, page
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.judge.reasons import DrillVerdict, Severity
-from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.pipeline.outcome import Costs, Outage, StoredPhase, StoredReason
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
+from swarmdrill._internal.reports import signature
+from swarmdrill._internal.request.drill_file import Disaster
 
 KEY_OPTION = "--key=certificate.key.pub"
 BOTH_DISASTERS = (Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST)

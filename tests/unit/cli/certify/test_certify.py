@@ -173,8 +173,8 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify import run
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe import diagnostics
-from swarmdrill._internal.pipeline.execution import network
-from swarmdrill._internal.pipeline.execution.provisioning import StackRefused
+from swarmdrill._internal.execution import network
+from swarmdrill._internal.execution.provisioning import StackRefused
 from swarmdrill._internal.pytestplugin.lab_manager import LabManager
 
 def boot(*_):

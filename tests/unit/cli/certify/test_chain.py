@@ -20,7 +20,7 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 REPORTS = Path("reports")
 CHECK_COMMAND = ["certificates", "--key=ops.key.pub", "--metrics=drill.prom"]

@@ -11,10 +11,10 @@ from fakes import hosts
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.certify.inputs import pull_images
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.pipeline.preflight import check_drill
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
-from swarmdrill._internal.pipeline.stacks import images
-from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source
+from swarmdrill._internal.preflight.checks import check_drill
+from swarmdrill._internal.request.drill_file import read_drill
+from swarmdrill._internal.request.stacks import images
+from swarmdrill._internal.request.stacks.images import ImageSources, Source
 
 DRILL = "version: 1\nstack: stack.yml\nimages: [app.tar]\nbackup: [{run: 'true'}]\nrestore: [{run: 'true'}]\n"
 

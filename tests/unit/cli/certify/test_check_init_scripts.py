@@ -9,7 +9,7 @@ import pytest
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.lab.machines.build import sources
-from swarmdrill._internal.pipeline.init_scripts import is_outdated
+from swarmdrill._internal.preflight.init_scripts import is_outdated
 
 FIRST_RELEASE = Path(__file__).with_name("first-scripts.tar.gz")  # swarm-backup/*.sh as first released
 SCRIPTS = ("backup.sh", "common.sh", "node.sh", "restore.sh")

@@ -6,8 +6,8 @@ import pytest
 import yaml
 
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.pipeline.needed_files import find_uncarried_files
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.preflight.needed_files import find_uncarried_files
+from swarmdrill._internal.request.drill_file import read_drill
 
 STACK = """\
 services:
@@ -110,5 +110,5 @@ def test_init_carries_and_reads_what_the_scripts_source(capsys):
     Path("stack.yml").write_text("services: {web: {image: nginx}}")
     assert main(["init", "stack.yml", "--backup=backup.sh", "--restore=backup.sh"]) == 0
     assert "The scripts need common.sh" in capsys.readouterr().out
-    drill = read_drill(Path("drill.yaml")).drill
+    drill = read_drill(Path("drill.yaml")).spec
     assert (drill.carry, drill.backup[0].on) == (["backup.sh", "common.sh"], "client")

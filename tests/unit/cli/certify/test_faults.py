@@ -15,12 +15,12 @@ from fakes.drilled.certified import write_drill
 from fakes.fault_trials import HARMLESS_FAILED_BACKUP, recording, trial
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
+from swarmdrill._internal.commands.certify.faults.outcome import FaultOutcome, FaultReport
+from swarmdrill._internal.commands.certify.faults.restores import choose_disaster
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.faults.observation import FaultTrial, StepResults
 from swarmdrill._internal.judge.faults.properties import judge_faults
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultReport
-from swarmdrill._internal.pipeline.faults.restores import choose_disaster
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
 
 # The destination is full, and the backup fails cleanly: it exits with 1 and leaves the earlier backups unchanged.

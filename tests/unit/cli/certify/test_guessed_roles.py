@@ -6,9 +6,9 @@ import pytest
 import yaml
 
 from swarmdrill._internal.base.errors import UsageProblem
-from swarmdrill._internal.commands.certify.scaffold.from_files import draft_from_files
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
-from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
+from swarmdrill._internal.commands.init.from_files import draft_from_files
+from swarmdrill._internal.request.drill_file import read_drill
+from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
 
 SOCKET = ["/var/run/docker.sock:/var/run/docker.sock"]
 
@@ -30,7 +30,7 @@ def design(services, nodes=None):
     lab = {"nodes": nodes} if nodes else draft.sections["lab"]
     steps = [{"run": "true"}]
     file.write_text(yaml.safe_dump({"version": 1, "stack": stack.name, "lab": lab, "backup": steps, "restore": steps}))
-    drill = read_drill(file).drill
+    drill = read_drill(file).spec
     return [*drill.lab.nodes], [*describe_guessed_roles(drill, draft.stacks)]
 
 

@@ -11,7 +11,7 @@ import pytest
 from fakes.programs import only_shims
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 STACK_LABELS = {"com.docker.stack.namespace": "shop"}
 # Each node's hostname, role and labels.
@@ -108,7 +108,7 @@ def test_generated_drill_mirrors_the_live_swarm(request_log: Path, capsys: pytes
     assert main(["init", "--from-context=live"]) == ExitStatus.GOOD
     assert "Add the missing stack files: shop.yaml" in capsys.readouterr().out
     Path("shop.yaml").touch()
-    drill = read_drill(Path("drill.yaml")).drill
+    drill = read_drill(Path("drill.yaml")).spec
     assert drill.lab.managers == 3, "the swarm's four managers are reduced to an odd number"
     assert drill.lab.workers == 1
     assert drill.lab.engine == "20.10.24"
@@ -156,7 +156,7 @@ def test_the_stack_file_adds_bound_volumes_and_warnings(capsys: pytest.CaptureFi
     service = {"image": "db", "volumes": ["rows:/rows", "nas:/nas"]}
     Path("shop.yaml").write_text(json.dumps({"services": {"db": service}, "volumes": volumes}), encoding="utf-8")
     assert main(["init", "--from-context=live"]) == ExitStatus.GOOD
-    assert read_drill(Path("drill.yaml")).drill.data.volumes == ["shop_rows"]
+    assert read_drill(Path("drill.yaml")).spec.data.volumes == ["shop_rows"]
     assert "shop_nas" in capsys.readouterr().err
 
 
@@ -175,7 +175,7 @@ class TestDocker29Swarm:
     def test_version_and_network_options_are_kept(self, capsys: pytest.CaptureFixture[str]) -> None:
         assert main(["init", "--from-context=live"]) == ExitStatus.GOOD
         printed = capsys.readouterr()
-        drill = read_drill(Path("drill.yaml"), check_files=False).drill
+        drill = read_drill(Path("drill.yaml"), check_files=False).spec
         assert drill.lab.engine == "29.1.3"
         assert "downloads the swarm's Docker 29.1.3" in printed.err
         assert "some of the swarm's nodes run 20.10.24+dfsg1" in printed.out

@@ -8,10 +8,10 @@ import yaml
 
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.pipeline.backup_services import recognition
-from swarmdrill._internal.pipeline.backup_services.tool_files import Tool
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
-from swarmdrill._internal.pipeline.stacks.loading import load_stack
+from swarmdrill._internal.request.backup_services import recognition
+from swarmdrill._internal.request.backup_services.tool_files import Tool
+from swarmdrill._internal.request.drill_file import read_drill
+from swarmdrill._internal.request.stacks.loading import load_stack
 
 DRAFT = Path("drill-backup-service.yaml")
 CHECK = ["certify", "--check", "--publish-as-host"]
@@ -49,7 +49,7 @@ def init(capsys):
 
 
 def drill():
-    return read_drill(DRAFT).drill
+    return read_drill(DRAFT).spec
 
 
 def unfinished_draft():
@@ -104,7 +104,7 @@ def test_a_known_tool_gets_a_complete_drill_beside_the_ordinary_one(init, servic
     assert "app_vault" not in drill().data.volumes
     assert drill().data.databases[0].service == "app_db"
     assert check_draft() == ExitStatus.GOOD
-    assert "swarm-backup" in read_drill(Path("drill.yaml")).drill.backup[0].run
+    assert "swarm-backup" in read_drill(Path("drill.yaml")).spec.backup[0].run
 
 
 def test_a_new_tool_needs_only_its_file(init, monkeypatch):
@@ -378,14 +378,14 @@ def test_backup_and_restore_take_a_command_line(init, given, step, carried):
     Path("job.sh").touch()
     Path("job.conf").touch()
     init(f"--backup={given}", f"--restore={given}", web=WEB)
-    written = read_drill(Path("drill.yaml")).drill
+    written = read_drill(Path("drill.yaml")).spec
     assert (written.backup[0].run, written.carry) == (step, carried)
 
 
 @pytest.mark.parametrize(("role", "nodes"), [("worker", {"worker1": "manager2"}), ("manager", {})])
 def test_a_host_may_have_the_name_of_a_lab_node_of_the_other_role(init, role, nodes):
     init(a=placed(WEB, "node.hostname==manager2", f"node.role=={role}"), b=placed(WEB, "node.hostname==manager2"))
-    assert {name: each.hostname for name, each in read_drill(Path("drill.yaml")).drill.lab.nodes.items()} == nodes
+    assert {name: each.hostname for name, each in read_drill(Path("drill.yaml")).spec.lab.nodes.items()} == nodes
     assert main(CHECK) == ExitStatus.GOOD
 
 

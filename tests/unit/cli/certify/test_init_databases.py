@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 CHECK = ["certify", "--check", "--stand-in"]
 
@@ -41,7 +41,7 @@ def test_init_lists_servers_with_data_but_not_their_clients():
     }
     write_stack(databases | others)
     assert main(["init"]) == 0
-    listed = {each.service: each.sqlite for each in read_drill(Path("drill.yaml")).drill.data.databases}
+    listed = {each.service: each.sqlite for each in read_drill(Path("drill.yaml")).spec.data.databases}
     assert listed == {f"app_{name}": None for name in databases} | {"app_notes": "/data/app.db"}
 
 
@@ -91,7 +91,7 @@ def test_init_knows_other_images_and_built_in_sqlite(capsys):
     }
     write_stack(databases | others)
     assert main(["init"]) == 0
-    listed = {each.service: each.sqlite for each in read_drill(Path("drill.yaml")).drill.data.databases}
+    listed = {each.service: each.sqlite for each in read_drill(Path("drill.yaml")).spec.data.databases}
     assert listed == {f"app_{name}": None for name in databases} | {"app_prisma": "/data/x.db"}
     output = capsys.readouterr().out
     assert "built-in SQLite: app_warden." in output
@@ -115,7 +115,7 @@ def test_init_drafts_a_change_and_a_query_for_known_servers(capsys):
         }
     )
     assert main(["init"]) == 0
-    data = read_drill(Path("drill.yaml")).drill.data
+    data = read_drill(Path("drill.yaml")).spec.data
     queries = {each.service: (each.volume, each.shell) for each in data.queries}
     assert queries == {"app_metrics": ("/prometheus", True), "app_keys": ("/keys", False)}
     assert {each.service for each in data.change} == queries.keys()
@@ -129,7 +129,7 @@ def test_init_probes_prometheus_on_a_page_without_a_redirect():
     metrics = "image: prom/prometheus, volumes: ['metrics:/prometheus'], ports: ['9090:9090']"
     write_stack({"metrics": metrics, "web": "image: nginx, ports: ['8080:80']"})
     assert main(["init"]) == 0
-    urls = {each.http for each in read_drill(Path("drill.yaml")).drill.probes}
+    urls = {each.http for each in read_drill(Path("drill.yaml")).spec.probes}
     assert urls == {"http://{node}:9090/-/ready", "http://{node}:8080/"}
 
 

@@ -8,10 +8,10 @@ import pytest
 
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.commands.certify.scaffold.procedure import is_system_path
+from swarmdrill._internal.commands.init.procedure import is_system_path
 from swarmdrill._internal.lab.machines.build import sources
 from swarmdrill._internal.lab.machines.containers.provider import Containers
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 STACK = """\
 services:
@@ -40,7 +40,7 @@ def read_all_files():
 
 def test_restic_repository_is_a_local_directory_if_the_host_has_no_apt():
     assert main(["init"]) == ExitStatus.GOOD
-    assert read_drill(Path("drill.yaml")).drill.keep == ["/srv/restic"]
+    assert read_drill(Path("drill.yaml")).spec.keep == ["/srv/restic"]
     assert "\nRESTIC_REPOSITORY=/srv/restic\n" in Path("swarm-backup/backup.conf").read_text()
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
@@ -48,7 +48,7 @@ def test_restic_repository_is_a_local_directory_if_the_host_has_no_apt():
 def test_the_drill_calls_the_scripts_and_their_settings_fit_the_stack(monkeypatch):
     monkeypatch.setattr(sources, "has_apt", lambda: True)
     assert main(["init"]) == ExitStatus.GOOD
-    drill = read_drill(Path("drill.yaml")).drill
+    drill = read_drill(Path("drill.yaml")).spec
     settings = Path("swarm-backup/backup.conf").read_text()
     assert all(os.access(step.run.split()[0], os.X_OK) for step in (*drill.prepare, *drill.backup, *drill.restore))
     assert drill.data.volumes == ["app_rows"]
@@ -86,7 +86,7 @@ def test_the_users_scripts_replace_the_recommended_ones(backup, mode, command):
     Path("../restore.sh").write_text("true\n")
     Path(backup).chmod(mode)
     assert main(["init", f"--backup={Path(backup).absolute()}", "--restore=../restore.sh"]) == ExitStatus.GOOD
-    drill = read_drill(Path("drill.yaml")).drill
+    drill = read_drill(Path("drill.yaml")).spec
     assert drill.backup[0].run == command
     assert drill.restore[0].run == "bash ./restore.sh"
     assert drill.carry == [backup, "../restore.sh"]  # the files that are copied to the nodes
@@ -122,14 +122,14 @@ def test_system_paths_are_distinguished_from_similar_data_paths():
 def test_a_script_without_a_shebang_gets_the_interpreter_of_its_extension(mode):
     Path("job.py").touch(mode)
     assert main(["init", "--backup=job.py", "--restore=job.py"]) == ExitStatus.GOOD
-    assert read_drill(Path("drill.yaml")).drill.backup[0].run == "python3 ./job.py"
+    assert read_drill(Path("drill.yaml")).spec.backup[0].run == "python3 ./job.py"
 
 
 def draft_for(script):
     Path("job.sh").write_text(script)
     assert main(["init", "--backup=job.sh", "--restore=job.sh"]) == ExitStatus.GOOD
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
-    return read_drill(Path("drill.yaml")).drill
+    return read_drill(Path("drill.yaml")).spec
 
 
 @pytest.mark.parametrize(
@@ -172,7 +172,7 @@ def test_backups_and_configuration_are_not_data_for_the_scripts(capsys):
 def test_the_draft_passes_the_check_with_and_without_ipvs(has_ipvs, monkeypatch):
     monkeypatch.setattr(Containers, "_ipvs_capability", lambda _: (has_ipvs, "a reason"))
     assert main(["init"]) == ExitStatus.GOOD
-    assert read_drill(Path("drill.yaml")).drill.lab.publish_as_host != has_ipvs
+    assert read_drill(Path("drill.yaml")).spec.lab.publish_as_host != has_ipvs
     assert main(["certify", "--check"]) == ExitStatus.GOOD
 
 

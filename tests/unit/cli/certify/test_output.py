@@ -15,11 +15,11 @@ from swarmdrill._internal.cli.certify.output import format_certificate
 from swarmdrill._internal.cli.certify.verdict_summary import summarize_certificate
 from swarmdrill._internal.commands.certify.certificate import page
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, add_faults, build_certificate
+from swarmdrill._internal.commands.certify.faults.outcome import FaultFinding, FaultReport, TrialResult
 from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import NEVER_COMPARED, Coverage, CoverageRow, NotChecked
-from swarmdrill._internal.pipeline.faults.outcome import FaultFinding, FaultReport, TrialResult
 from swarmdrill._internal.pipeline.outcome import (
     Costs,
     DrillCourse,
@@ -29,10 +29,10 @@ from swarmdrill._internal.pipeline.outcome import (
     StoredPhase,
     StoredReason,
 )
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
-from swarmdrill._internal.pipeline.request.faults import select_applicable
-from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
 from swarmdrill._internal.reports.answer import Style
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.faults import select_applicable
+from swarmdrill._internal.request.stacks.substitutes import ROUTINE_CHANGES
 
 DISASTER = Disaster.STACK_REMOVED
 REPORTS = Path("reports")

@@ -12,7 +12,7 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.judge.proof import MissingProof, Ruling
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 STACK = """\
 services:
@@ -65,14 +65,14 @@ def test_an_acceptance_names_one_store(capsys, version, name, status, text):
 
 @pytest.mark.parametrize(("version", "victim"), [(1, None), (2, "manager1")])
 def test_default_victim(version, victim):
-    drill = read_drill(write_drill(version=version, disasters=["one-manager-lost"])).drill
+    drill = read_drill(write_drill(version=version, disasters=["one-manager-lost"])).spec
     assert drill.victims.get("one-manager-lost") == victim
 
 
 @pytest.mark.parametrize("option", [[], ["all"]])
 @pytest.mark.parametrize(("version", "managers", "is_included"), [(1, 3, False), (2, 3, True), (2, 1, False)])
 def test_all_faults_include_a_change_of_leader(version, managers, is_included, option):
-    drill = read_drill(write_drill(version=version, faults="all")).drill
+    drill = read_drill(write_drill(version=version, faults="all")).spec
     assert ("leader-changed" in select_faults(Namespace(fault=option, disaster=[]), drill, managers)) == is_included
 
 

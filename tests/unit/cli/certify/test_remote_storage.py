@@ -11,8 +11,8 @@ import yaml
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
+from swarmdrill._internal.execution.network import advise_on_blocked
 from swarmdrill._internal.lab.machines.isolation import BlockedAttempt
-from swarmdrill._internal.pipeline.execution.network import advise_on_blocked
 
 NFS = {"type": "nfs", "o": "addr=nas.invalid,rw", "device": ":/export"}
 BY_ADDRESS = NFS | {"o": "addr=192.0.2.7"}
@@ -109,7 +109,7 @@ def test_an_isolated_lab_puts_an_nfs_volume_on_a_share(command, jobs, capsys):
 def test_upgrade_isolates_its_lab_on_request(flags, jobs):
     write_drill({})
     main([*UPGRADE, *flags])
-    assert jobs[0].request.drill.drill.lab.is_isolated is bool(flags)
+    assert jobs[0].request.drill.spec.lab.is_isolated is bool(flags)
 
 
 @pytest.mark.parametrize("command", [["certify"], ["certify", "--quiet"], UPGRADE])

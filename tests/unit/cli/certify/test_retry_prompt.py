@@ -16,7 +16,7 @@ from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
 DRILL = "version: 1\nstack: drill.yaml\nbackup: [{run: x}]\nrestore: [{run: y}]\n"
 FAILED = DrillOutcome(Disaster.VOLUMES_LOST, DrillVerdict.WITH_LOSSES)
@@ -122,7 +122,7 @@ def test_only_a_new_lab_changes_the_certificate_and_exit_code(user, fake_time, t
         return next(keys)
 
     def run_job(job, *_, **__):
-        is_fixed = job.request.drill.drill.name == "edited"
+        is_fixed = job.request.drill.spec.name == "edited"
         job.results.append(PASSED if is_fixed else FAILED)
         if not is_fixed:
             job.offer_retry(user.attempts, FAILED, ())

@@ -11,10 +11,10 @@ from swarmdrill._internal.cli.certify.selection import select_faults
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import with_shared_storage
 from swarmdrill._internal.commands.upgrade.preflight.sources.stack import describe_stack
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
-from swarmdrill._internal.pipeline.share_checks import describe_local_binds
-from swarmdrill._internal.pipeline.stacks.loading import load_stack
+from swarmdrill._internal.preflight.share_checks import describe_local_binds
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.drill_file import read_drill
+from swarmdrill._internal.request.stacks.loading import load_stack
 
 BIND = "/mnt/nas/wiki:/data"
 PINNED = {"placement": {"constraints": ["node.hostname == manager1"]}}
@@ -86,7 +86,7 @@ def test_misspelled_export_gets_a_hint(share, hint):
 def test_upgrade_takes_no_bind_on_a_share_for_local_data():
     write_stack([BIND, "/srv/own:/own", "/anonymous"])
     drill = write_drill(shares=["/mnt/nas"])
-    stack = load_stack(drill, drill.drill.all_stacks[0], {})
+    stack = load_stack(drill, drill.spec.all_stacks[0], {})
     (service,) = with_shared_storage(describe_stack(stack), DeclaredData(drill, {"app": stack})).services
     mounts = service["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"]
     assert [each["Source"] for each in mounts if each["Type"] == "bind"] == ["/srv/own"]
@@ -107,7 +107,7 @@ def test_init_asks_about_a_writable_bind_of_an_unpinned_service(capsys, mount, d
     assert main(INIT) == 0
     output = capsys.readouterr().out
     assert ("shared storage" in output, "`shares: [/mnt/nas]`" in output) == (asks, asks)
-    assert not read_drill(Path("drill.yaml")).drill.lab.shares
+    assert not read_drill(Path("drill.yaml")).spec.lab.shares
 
 
 @pytest.mark.parametrize(
@@ -136,12 +136,12 @@ def test_check_refuses_what_cannot_be_a_share(capsys, shares, error):
 def test_drill_on_several_nodes_says_that_it_took_a_bind_for_local(lab, nodes, assumes):
     write_stack([BIND])
     drill = write_drill(**lab)
-    declared = DeclaredData(drill, {"app": load_stack(drill, drill.drill.all_stacks[0], {})})
+    declared = DeclaredData(drill, {"app": load_stack(drill, drill.spec.all_stacks[0], {})})
     assert ("own /mnt/nas/wiki" in "".join(describe_local_binds(declared, nodes))) == assumes
 
 
 @pytest.mark.parametrize("shares", [[], ["/mnt/nas"]])
 def test_all_faults_include_the_unmounted_share_only_with_one(shares):
     write_stack([BIND])
-    faults = select_faults(Namespace(fault=["all"], disaster=[]), write_drill(shares=shares).drill)
+    faults = select_faults(Namespace(fault=["all"], disaster=[]), write_drill(shares=shares).spec)
     assert ("share-unmounted" in faults) == bool(shares)

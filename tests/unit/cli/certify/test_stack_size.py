@@ -6,7 +6,7 @@ from pathlib import Path
 
 from fakes import ROOT
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.commands.certify.scaffold import draft
+from swarmdrill._internal.commands.init import draft
 
 SOURCE = str(ROOT / "harness")
 

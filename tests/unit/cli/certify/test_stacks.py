@@ -17,7 +17,7 @@ from fakes.drilled.certified import fake_pytest_main
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 CHECK_COMMAND = ["certify", "--check", "--stand-in", "--publish-as-host"]
 MINIMAL_DRILL = "version: 1\nstack: stack.yml\nbackup: [{run: ./job.sh}]\nrestore: [{run: 'true'}]\n"
@@ -55,7 +55,7 @@ def run_init(files, *argv):
     """Write the files, run `swarmdrill init`, and return the generated drill."""
     write_files(files)
     assert main(["init", *argv]) == ExitStatus.GOOD
-    return read_drill(Path("drill.yaml")).drill
+    return read_drill(Path("drill.yaml")).spec
 
 
 @pytest.mark.parametrize(
@@ -475,7 +475,7 @@ def test_init_quotes_text_that_looks_like_another_type(text):
 
 
 def test_init_leaves_no_drill_that_it_cannot_read(monkeypatch, capsys):
-    monkeypatch.setattr("swarmdrill._internal.commands.certify.scaffold.draft.Draft.to_yaml", lambda *_: "backup: 7")
+    monkeypatch.setattr("swarmdrill._internal.commands.init.draft.Draft.to_yaml", lambda *_: "backup: 7")
     write_files({"stack.yml": PLAIN_STACK})
     assert main(["init"]) == ExitStatus.BAD_REQUEST
     assert [*Path().glob("drill.*")] == []

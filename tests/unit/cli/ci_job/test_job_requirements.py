@@ -7,8 +7,8 @@ import pytest
 from fakes import hosts
 from swarmdrill._internal.cli.ci_job import requirements
 from swarmdrill._internal.cli.ci_job.requirements import JobRequirements
-from swarmdrill._internal.pipeline.stacks import images
-from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source
+from swarmdrill._internal.request.stacks import images
+from swarmdrill._internal.request.stacks.images import ImageSources, Source
 
 DIGEST = "sha256:" + "ab" * 32
 COMPOSE = f"""

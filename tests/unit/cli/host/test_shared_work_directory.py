@@ -20,7 +20,7 @@ from swarmdrill._internal.cli.labs import down
 from swarmdrill._internal.commands.certify.certificate import default_key, files
 from swarmdrill._internal.host.setup.daemon import Daemon
 from swarmdrill._internal.lab.machines.lab import default_lab
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 
 @pytest.fixture(autouse=True)

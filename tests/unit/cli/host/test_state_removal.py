@@ -15,7 +15,7 @@ from swarmdrill._internal.cli.host import state_removal
 from swarmdrill._internal.host.setup import daemon
 from swarmdrill._internal.lab.machines import removal
 
-# The files left by drills on containers and virtual machines, `make lock`, `make catalogue` and `make bench BASE=`.
+# The files left by drills on containers and virtual machines, `make lock`, `make messages` and `make bench BASE=`.
 OWN_FILES = (
     *("acceleration.json", "acceleration.71", "containers-13c4025c.json", "docker-hosts", "history.jsonl"),
     *("history.sqlite", "history.sqlite-journal", "upgrade.drill.yaml", "upgrade-0a1b2c3d.drill.yaml"),

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
+from claims_pages import changes, summary
+from claims_pages.__main__ import main as write_pages
 from fakes.stored_runs import run_id
-from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli import main
-from swarmdrill._internal.reports.claims import changes, summary
 from swarmdrill._internal.reports.results import scenario_durations, store as results_store
 from swarmdrill._internal.reports.results.ledger import current_records
 from swarmdrill._internal.reports.results.source_digests import current_digests
@@ -92,20 +92,12 @@ def test_committed_and_local_runs_are_combined(tmp_path: Path, docs: Path, capsy
 def test_docs_use_only_committed_runs(tmp_path: Path, docs: Path) -> None:
     write_stored_run(docs / "results", FIRST_RUN)
     write_stored_run(tmp_path / "reports" / "results", SECOND_RUN, engine="28.5.2")
-    assert run_claims(tmp_path, "--docs") == ExitStatus.GOOD
+    write_pages()
     page = (docs / "claims.md").read_text(encoding="utf-8")
     assert "26.1.5, containers" in page
     assert "28.5.2, containers" not in page
     assert (docs / "track-record.md").exists()
     assert read_json(docs / "seconds.json")["docker"] == {"full-flow": 60}
-
-
-def test_docs_outside_a_checkout_are_refused_before_anything_is_written(
-    tmp_path: Path, docs: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(locations, "CHECKOUT", None)
-    assert run_claims(tmp_path, "--docs") == ExitStatus.BAD_REQUEST
-    assert not (tmp_path / "reports" / "claims").exists()
 
 
 def test_results_option_replaces_the_default_directories(tmp_path: Path, docs: Path) -> None:
@@ -119,7 +111,7 @@ def test_results_option_replaces_the_default_directories(tmp_path: Path, docs: P
 
 
 def test_succeeds_without_any_run(tmp_path: Path, docs: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run_claims(tmp_path, "--docs") == ExitStatus.GOOD
+    assert run_claims(tmp_path) == ExitStatus.GOOD
     assert capsys.readouterr().out.startswith("0 stored runs\n")
 
 
@@ -152,7 +144,7 @@ def test_missing_results_directory_is_rejected(tmp_path: Path, capsys: pytest.Ca
 def test_the_summary_counts_refutations_and_marks_them_unexpected(tmp_path: Path, docs: Path) -> None:
     write_stored_run(docs / "results", FIRST_RUN)
     write_stored_run(docs / "results", SECOND_RUN, outcome="refuted", engine="28.5.2")
-    assert run_claims(tmp_path, "--docs") == ExitStatus.GOOD
+    write_pages()
     (row,) = (line for line in (docs / "claims.md").read_text(encoding="utf-8").splitlines() if 'id="D1"' in line)
     # D1 held in one run and was refuted in the other.
     assert row.endswith("**unexpected** | 1 of 2 |")
@@ -162,11 +154,11 @@ def test_the_committed_summary_is_current() -> None:
     matrix = results_store.load_matrix([results_store.COMMITTED_RUNS])
     expected = summary.as_markdown(matrix)
     assert expected.count("<a id=") == len(matrix.rows)
-    assert (results_store.DOCS / "claims.md").read_text(encoding="utf-8") == expected, "run: swarmdrill claims --docs"
+    assert (results_store.DOCS / "claims.md").read_text(encoding="utf-8") == expected, "run: make pages"
 
 
 def test_shipped_durations_and_frequencies_match_the_stored_runs() -> None:
-    """After changing docs/results, run `make claims ARGS=--docs`."""
+    """After changing docs/results, run `make pages`."""
     assert scenario_durations.DURATIONS_FILE.read_text(encoding="utf-8") == scenario_durations.generate_durations_json(
         results_store.COMMITTED_RUNS
     )

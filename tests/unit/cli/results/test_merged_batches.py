@@ -28,11 +28,11 @@ from swarmdrill._internal.base import programs
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.certify import certify
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.cli.upgrades import upgrade
+from swarmdrill._internal.cli.upgrade import upgrade
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.reports import attempts
-from swarmdrill._internal.reports.fleet import batch
 from swarmdrill._internal.reports.results.records import write_run
+from swarmdrill._internal.reports.shards import batch
 
 Capture = pytest.CaptureFixture[str]
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes.reporting.command import drill
+from fakes.reporting.command import run_scenarios
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.languages import translated
 from swarmdrill._internal.base.messages import message
@@ -26,7 +26,7 @@ OBSERVED = message("Docker is not running on {machine}", machine="manager2")
 
 def test_output_is_japanese_but_stored_files_stay_english(project: Path) -> None:
     (project.parent / "scenarios" / "test_it.py").write_text(SCENARIO, encoding="utf-8")
-    result = drill(project, "-n1", "-v", "--lang", "ja")
+    result = run_scenarios(project, "-n1", "-v", "--lang", "ja")
     assert result.returncode == ExitStatus.FAILED, result.stdout
     japanese = translated(OBSERVED, "ja")
     progress, _, summary = result.stdout.partition("\nswarmdrill\n")

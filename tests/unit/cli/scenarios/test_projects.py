@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fakes.pytest_runs import HERE
-from fakes.reporting.command import USER_TEST_FILE, drill
+from fakes.reporting.command import USER_TEST_FILE, run_scenarios
 from swarmdrill._internal.base.errors import ExitStatus
 
 pytestmark = pytest.mark.session
@@ -26,7 +26,7 @@ def test_named_files_use_their_projects_configuration(project: Path) -> None:
     )
     (project / "mine.py").write_text(source_with_marker, encoding="utf-8")
     shutil.copy(HERE / "hooks.py", project / "conftest.py")
-    result = drill(project, "mine.py", "--strict-markers")
+    result = run_scenarios(project, "mine.py", "--strict-markers")
     assert result.returncode == ExitStatus.GOOD, result.stdout
 
 
@@ -53,7 +53,7 @@ def test_procedure_from_the_projects_conftest_is_used_and_recorded(project: Path
     (project.parent / "scenarios" / "test_it.py").write_text(SCENARIO_USING_PROCEDURE, encoding="utf-8")
     (project / "beside.py").write_text("NAME = 'our own'\n", encoding="utf-8")
     (project / "conftest.py").write_text(CONFTEST_WITH_PROCEDURE, encoding="utf-8")
-    result = drill(project, *worker_options)
+    result = run_scenarios(project, *worker_options)
     assert result.returncode == ExitStatus.GOOD, result.stdout
     (stored,) = (project / "reports" / "results").glob("*.json")
     (record,) = json.loads(stored.read_text())["scenarios"]
@@ -62,7 +62,7 @@ def test_procedure_from_the_projects_conftest_is_used_and_recorded(project: Path
 
 def test_conftest_without_overrides_is_not_loaded(project: Path) -> None:
     (project / "conftest.py").write_text("import something_that_only_its_own_tests_have\n", encoding="utf-8")
-    result = drill(project, "-k", "all-well")
+    result = run_scenarios(project, "-k", "all-well")
     assert result.returncode == ExitStatus.GOOD, result.stdout
 
 
@@ -73,10 +73,10 @@ import pytest
 def mine():
     return "{mine}"
 """
-# By scenario name: two ways to import `scenario` as `drill`, from the API and from its path in an earlier release.
+# By scenario name: two ways to import `scenario` as `drill`.
 DECORATOR_ALIASES = {
     "good": "from swarmdrill import api\ndrill = api.scenario",
-    "bad": "from swarmdrill.pytestplugin.markers import scenario as drill",
+    "bad": "from swarmdrill.api import scenario as drill",
 }
 SCENARIO_TEMPLATE = """
 {import_decorator}
@@ -103,7 +103,7 @@ def test_same_named_files_in_two_directories_stay_distinct(project: Path, worker
     installed = project / "venv" / "scenarios"
     shutil.copytree(project.parent / "scenarios", installed)
     files = ["drills/test_it.py", str(elsewhere / "drills" / "test_it.py")]
-    result = drill(project, *worker_options, *files, catalogue=installed)
+    result = run_scenarios(project, *worker_options, *files, catalogue=installed)
     assert result.returncode == ExitStatus.FAILED, result.stdout
     (stored,) = (project / "reports" / "results").glob("*.json")
     statuses = {each["name"]: each["status"] for each in json.loads(stored.read_text())["scenarios"]}

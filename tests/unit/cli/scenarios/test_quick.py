@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from fakes.reporting.command import drill
+from fakes.reporting.command import run_scenarios
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.cli.main import main
@@ -64,22 +64,22 @@ def failing_setup(monkeypatch, tmp_path):
 
 @pytest.mark.parametrize("option", ["--managers=1", "--scenario=full-flow", "--shard=1/2", "--host=localhost", "a.py"])
 def test_option_that_conflicts_with_quick_is_refused_before_setup(failing_setup, capsys, option):
-    assert main(["drill", "--quick", option]) == ExitStatus.BAD_REQUEST
+    assert main(["scenarios", "--quick", option]) == ExitStatus.BAD_REQUEST
     assert "--quick" in capsys.readouterr().err
 
 
 def test_failed_tool_installation_exits_with_lab_broke(failing_setup):
-    assert main(["drill", "--quick"]) == ExitStatus.LAB_BROKE
+    assert main(["scenarios", "--quick"]) == ExitStatus.LAB_BROKE
 
 
 @pytest.mark.session
 def test_a_parallel_run_prints_steps_and_tracebacks_only_with_v(project):
     selected = ("-n1", "-k", "all-well or swallowed or no-lab")
-    brief = drill(project, *selected).stdout
+    brief = run_scenarios(project, *selected).stdout
     assert "0/3 done" in brief
     assert "1 passed, 1 failed, 1 broken" in brief
     assert "def test_" in (project / "reports/junit/scenarios.xml").read_text(), "reports keep the tracebacks"
-    verbose = drill(project, *selected, "-v").stdout
+    verbose = run_scenarios(project, *selected, "-v").stdout
     for detail in ("def test_", "gw0   D", "broken in call"):
         assert detail in verbose
         assert detail not in brief
@@ -88,7 +88,7 @@ def test_a_parallel_run_prints_steps_and_tracebacks_only_with_v(project):
 @pytest.mark.session
 def test_an_ordinary_test_beside_scenarios_keeps_its_traceback(project):
     (project.parent / "scenarios/test_plain.py").write_text("def test_plain():\n    assert 1 + 1 == 3\n")
-    assert "def test_plain" in drill(project, "-n1", "-k", "all-well or plain").stdout
+    assert "def test_plain" in run_scenarios(project, "-n1", "-k", "all-well or plain").stdout
 
 
 @pytest.mark.parametrize("bug", [Outcome.HELD, Outcome.REFUTED], ids=["met", "not met"])
@@ -102,5 +102,5 @@ def test_conclusion_says_when_the_lab_repaired_docker(bug):
 
 @pytest.mark.parametrize(("words", "is_refused"), [(["my.yaml"], True), (["--ignore", "my.yaml"], False)])
 def test_a_drill_file_is_pointed_to_certify(failing_setup, capsys, words, is_refused):
-    assert main(["drill", "--quick", *words]) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.LAB_BROKE)
+    assert main(["scenarios", "--quick", *words]) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.LAB_BROKE)
     assert ("`swarmdrill certify my.yaml`" in capsys.readouterr().err) is is_refused

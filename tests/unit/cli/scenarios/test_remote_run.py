@@ -12,7 +12,7 @@ The controller is the local pytest. `-k` selects from the scenarios in fakes/rep
 
 Others do no harm: "all-well" passes, "refuted" refutes its claim, and the lab of "no-lab" breaks.
 `-k` matches substrings, so "well" selects "all-well", and "host-goes and not later" only the first of the table.
-`hosts.drill` returns the exit status and output of a drill. By default it uses the two hosts alpha and beta.
+`hosts.run_scenarios` returns the exit status and output of a drill. By default it uses the two hosts alpha and beta.
 """
 
 import re
@@ -41,7 +41,7 @@ def statuses_by_scenario(hosts: Hosts) -> dict[str, str]:
 
 
 def test_results_and_reports_return_to_the_controller(hosts: Hosts) -> None:
-    status, output = hosts.drill("-k", "well or no-lab", "-v")
+    status, output = hosts.run_scenarios("-k", "well or no-lab", "-v")
     # "all-well" passes, but the lab of "no-lab" breaks.
     assert status == ExitStatus.LAB_BROKE, output
     assert "Vagrant" not in output, "the controller must not need Vagrant"
@@ -63,7 +63,7 @@ def test_results_and_reports_return_to_the_controller(hosts: Hosts) -> None:
 
 def test_scenario_of_a_lost_host_is_rerun_and_counted_once(hosts: Hosts) -> None:
     """ "host-goes" kills its host on the first attempt, and passes on the other host."""
-    status, output = hosts.drill("-k", "well or host-goes and not later")
+    status, output = hosts.run_scenarios("-k", "well or host-goes and not later")
     assert status == ExitStatus.GOOD, output
     assert "was lost; its unfinished scenarios will be restarted on other hosts" in output
     assert sorted(each["name"] for each in hosts.stored_run()["scenarios"]) == ["all-well", "host-goes"]
@@ -72,7 +72,7 @@ def test_scenario_of_a_lost_host_is_rerun_and_counted_once(hosts: Hosts) -> None
 
 def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
     """Otherwise it would break one scenario after another, faster than the other hosts run them."""
-    status, output = hosts.drill("-k", "well or disk-fills and not late")
+    status, output = hosts.run_scenarios("-k", "well or disk-fills and not late")
     assert status == ExitStatus.GOOD, output
     assert "cannot continue: /proc has 0.0 GB free" in output
     assert statuses_by_scenario(hosts) == {
@@ -85,7 +85,7 @@ def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
 @pytest.mark.nightly
 def test_other_workers_finish_their_scenarios_when_the_hosts_disk_fills(hosts: Hosts) -> None:
     """With no other host left, the scenario of the worker that quit is not run."""
-    status, output = hosts.drill("-k", "lasts or disk-fills and not late", hosts=("alpha",))
+    status, output = hosts.run_scenarios("-k", "lasts or disk-fills and not late", hosts=("alpha",))
     assert status == ExitStatus.LAB_BROKE, output
     assert "1 scenarios did not run" in output
     assert statuses_by_scenario(hosts) == {"lasts": "passed"}
@@ -97,7 +97,7 @@ def test_only_a_failing_verdict_survives_a_full_disk(
     hosts: Hosts, holds: bool, exit_status: ExitStatus, outcome: str
 ) -> None:
     """A refuted claim is kept as a failure. A scenario whose claim held is run again, and then passes."""
-    status, output = hosts.drill("-k", f"disk-fills-late and {holds}")
+    status, output = hosts.run_scenarios("-k", f"disk-fills-late and {holds}")
     assert status == exit_status, output
     assert [each["status"] for each in hosts.stored_run()["scenarios"]] == [outcome], output
     was_restarted = bool(re.search(r"restarting .*\[True\]", output))
@@ -109,7 +109,7 @@ def test_only_a_failing_verdict_survives_a_full_disk(
 def test_finished_scenario_of_a_lost_host_is_not_rerun(hosts: Hosts) -> None:
     """Otherwise a refuted claim could disappear with its host."""
     # "later" selects "host-goes-later", which fails and then kills its host in teardown.
-    status, output = hosts.drill("-k", "well or later")
+    status, output = hosts.run_scenarios("-k", "well or later")
     assert status == ExitStatus.FAILED, output
     assert statuses_by_scenario(hosts) == {"all-well": "passed", "host-goes-later": "failed"}
     assert "failed" in hosts.allure_statuses()
@@ -117,7 +117,7 @@ def test_finished_scenario_of_a_lost_host_is_not_rerun(hosts: Hosts) -> None:
 
 def test_refuted_but_unfinished_scenario_is_not_rerun(hosts: Hosts) -> None:
     """ "vanishes" refutes a claim and at once kills its host. A rerun could pass, and so hide the refutation."""
-    status, output = hosts.drill("-k", "vanishes")
+    status, output = hosts.run_scenarios("-k", "vanishes")
     assert status == ExitStatus.FAILED, output
     (record,) = hosts.stored_run()["scenarios"]
     assert record["status"] == "failed"
@@ -133,7 +133,7 @@ def test_refuted_but_unfinished_scenario_is_not_rerun(hosts: Hosts) -> None:
 def test_verdict_counts_if_the_host_is_lost_during_teardown(
     hosts: Hosts, holds: bool, exit_status: ExitStatus, outcome: str
 ) -> None:
-    status, output = hosts.drill("-k", f"afterwards and {holds}")
+    status, output = hosts.run_scenarios("-k", f"afterwards and {holds}")
     assert status == exit_status, output
     assert [each["status"] for each in hosts.stored_run()["scenarios"]] == [outcome], output
     assert hosts.allure_statuses() == [outcome]
@@ -144,21 +144,21 @@ def test_verdict_counts_if_the_host_is_lost_during_teardown(
 def test_host_lost_during_preparation_is_dropped(hosts: Hosts) -> None:
     # Once the host has been prepared (the file `ready` exists), ssh fails.
     hosts.add_login_command("beta", "[ ! -e ready ] || exit 255")
-    status, output = hosts.drill("-k", "well")
+    status, output = hosts.run_scenarios("-k", "well")
     assert status == ExitStatus.GOOD, output
     assert "host beta was dropped" in output, output
 
 
 def test_login_banner_is_not_mistaken_for_another_version(hosts: Hosts) -> None:
     hosts.add_login_command("beta", "printf Welcome")
-    _status, output = hosts.drill(hosts=("beta",))
+    _status, output = hosts.run_scenarios(hosts=("beta",))
     assert "host beta: its shell prints 'Welcome'" in output
 
 
 @pytest.mark.nightly
 def test_losing_an_idle_host_keeps_all_results(hosts: Hosts) -> None:
     """The host's workers have already exited when the host is lost."""
-    status, output = hosts.drill("-k", "refuted or host-goes and not later")
+    status, output = hosts.run_scenarios("-k", "refuted or host-goes and not later")
     assert status == ExitStatus.FAILED, output
     assert statuses_by_scenario(hosts) == {
         "refuted": "failed",
@@ -170,14 +170,14 @@ def test_losing_an_idle_host_keeps_all_results(hosts: Hosts) -> None:
 def test_local_profile_selects_the_remote_scenarios(hosts: Hosts) -> None:
     (hosts.project / "weekly.toml").write_text("[scenarios]\nall-well = 2\n", encoding="utf-8")
     # The profile requires two trials of all-well. The drill runs only one, so it does not meet the profile.
-    status, output = hosts.drill("--profile=weekly.toml")
+    status, output = hosts.run_scenarios("--profile=weekly.toml")
     assert status == ExitStatus.BAD_REQUEST, output
     assert "all-well" in output, "only one of the two required trials ran"
     assert [each["name"] for each in hosts.stored_run()["scenarios"]] == ["all-well"]
 
 
 def test_losing_every_host_is_a_broken_lab(hosts: Hosts) -> None:
-    status, output = hosts.drill("-k", "host-goes and not later", hosts=("alpha",))
+    status, output = hosts.run_scenarios("-k", "host-goes and not later", hosts=("alpha",))
     assert status == ExitStatus.LAB_BROKE, output
     assert "every host is gone" in output
 
@@ -185,7 +185,7 @@ def test_losing_every_host_is_a_broken_lab(hosts: Hosts) -> None:
 @pytest.mark.nightly
 def test_results_are_kept_after_every_host_is_lost(hosts: Hosts) -> None:
     """ "goes-last" kills the only host once "refuted" has finished. That failure outranks the lost host."""
-    status, output = hosts.drill("-k", "refuted or goes-last", hosts=("alpha",))
+    status, output = hosts.run_scenarios("-k", "refuted or goes-last", hosts=("alpha",))
     assert status == ExitStatus.FAILED, output
     assert [each["name"] for each in hosts.stored_run()["scenarios"]] == ["refuted"]
 
@@ -193,7 +193,7 @@ def test_results_are_kept_after_every_host_is_lost(hosts: Hosts) -> None:
 def test_project_procedure_is_rejected_for_remote_hosts(hosts: Hosts) -> None:
     """The project defines its own backup procedure in a local conftest.py, which remote hosts cannot use."""
     (hosts.project / "conftest.py").write_text("def procedure(): ...")
-    status, output = hosts.drill()
+    status, output = hosts.run_scenarios()
     assert status == ExitStatus.BAD_REQUEST, output
     assert "which remote hosts cannot use" in output, output
 
@@ -215,6 +215,6 @@ def test_project_procedure_is_rejected_for_remote_hosts(hosts: Hosts) -> None:
 def test_invalid_request_ends_with_one_error_line(
     hosts: Hosts, arguments: list[str], status: int, expected: str
 ) -> None:
-    actual_status, output = hosts.drill(*arguments, hosts=())
+    actual_status, output = hosts.run_scenarios(*arguments, hosts=())
     assert actual_status == status, output
     assert expected in output.strip().splitlines()[-1]

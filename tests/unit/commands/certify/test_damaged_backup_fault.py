@@ -11,9 +11,9 @@ import pytest
 
 from fakes.fault_trials import EXIT_0, GOOD_RESTORE, RUNNING, volumes
 from swarmdrill._internal.commands.certify import fault_drill
+from swarmdrill._internal.commands.certify.faults.destinations import StoredFile
 from swarmdrill._internal.judge.faults.observation import RestoreObservation
-from swarmdrill._internal.pipeline.faults.destinations import StoredFile
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
+from swarmdrill._internal.request.drill_file import Disaster
 
 # Two files of the backup. The larger one is truncated first.
 LARGE_FILE = StoredFile("client", path="a", size=9000, digest="a", modified=1, access="0:0:600")
@@ -52,7 +52,7 @@ def run_fault(monkeypatch: pytest.MonkeyPatch, matching_generations: set[str]) -
     good_backup.files.listing = frozenset(good_backup.new_files)
     deployment = MagicMock()
     # The fault applies only to a procedure made of steps, on machines that were not replaced (no `predecessors`).
-    deployment.context.drill.procedure = deployment.context.roles.predecessors = None
+    deployment.context.spec.procedure = deployment.context.roles.predecessors = None
     # `Destinations` manages the backup's stored files.
     destinations = MagicMock(unknown_files_reason="")
     destinations.truncate.return_value = [4500]  # the size after truncation, which is only reported

@@ -9,7 +9,7 @@ from fakes.simulator.commands.database import FakeDatabase
 from fakes.simulator.commands.faults import DESTINATION, BackupShell
 from fakes.simulator.commands.project import DATABASE, simulated_project
 from fakes.simulator.commands.volumes import VolumeFiles
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import Ignored
+from swarmdrill._internal.agent.protocol import Ignored
 
 
 @pytest.mark.parametrize(

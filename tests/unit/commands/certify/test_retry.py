@@ -13,8 +13,8 @@ from swarmdrill._internal.commands.certify.retry.attempts import Attempts
 from swarmdrill._internal.commands.certify.retry.edits import Inputs
 from swarmdrill._internal.commands.certify.run import repeat_disaster, run_drill, run_restore_again
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
 DRILL = """
 version: 1

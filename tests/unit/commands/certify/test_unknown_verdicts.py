@@ -18,16 +18,16 @@ import pytest
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, message
 from swarmdrill._internal.commands.certify import run
+from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth
 from swarmdrill._internal.judge.data_model import DataBaseline
 from swarmdrill._internal.judge.engine_log import EngineExit, ExitKind
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
 from swarmdrill._internal.lab.workload.stuck_networks import STALE_INTERFACE_ERROR
 from swarmdrill._internal.pipeline.context import Deployment, Journal
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, LabSection, Step, Targets
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.drill_file import Disaster, LabSection, Step, Targets
 
 # The machine's clock, which is far behind the host's. A log line's age must be measured by this clock.
 MACHINE_TIME = 1000
@@ -100,12 +100,12 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         carry=(),
         keep=(),
     )
-    loaded: Any = SimpleNamespace(drill=drill, resolve_path=str)
+    loaded: Any = SimpleNamespace(spec=drill, resolve_path=str)
     return SimpleNamespace(
         cluster=machine,
         roles=SimpleNamespace(client=client, all_machines=(machine, client)),
         step_runner=SimpleNamespace(runs=runs, remarks=[]),
-        drill=drill,
+        spec=drill,
         request=SimpleNamespace(stacks={}, drill=loaded),
         traffic=SimpleNamespace(assumptions=[]),
         declared=DeclaredData(loaded, {}),
@@ -129,7 +129,7 @@ def fake_health(monkeypatch: pytest.MonkeyPatch) -> None:
         unreachable = "cannot be reached" if machine.is_unreachable else ""
         return LabHealth((MachineHealth(machine.name, unreachable=unreachable, **machine.health),))
 
-    monkeypatch.setattr("swarmdrill._internal.pipeline.health.read_health", health)
+    monkeypatch.setattr("swarmdrill._internal.execution.health.read_health", health)
 
 
 def stuck_network_log(*, seconds_ago: int) -> str:

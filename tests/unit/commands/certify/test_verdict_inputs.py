@@ -19,18 +19,18 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.commands.certify.run import find_unknown_causes
+from swarmdrill._internal.execution import steps
+from swarmdrill._internal.execution.health import find_overloaded_machines
 from swarmdrill._internal.judge import objects
 from swarmdrill._internal.judge.attribution import LabHealth
 from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.observe import observer
 from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.pipeline.context import Journal
-from swarmdrill._internal.pipeline.execution import steps
-from swarmdrill._internal.pipeline.health import find_overloaded_machines
 from swarmdrill._internal.pipeline.monitoring import exec_probe
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor, Sample
 from swarmdrill._internal.pipeline.outcome import Costs
-from swarmdrill._internal.pipeline.request.drill_file import Probe, Targets
+from swarmdrill._internal.request.drill_file import Probe, Targets
 
 
 @pytest.mark.parametrize(
@@ -53,14 +53,14 @@ def test_machine_is_overloaded_only_if_two_commands_in_a_row_are_slow(
         fake_time.sleep(next(durations))
         return [1]
 
-    monkeypatch.setattr("swarmdrill._internal.pipeline.health.dockerd_pids", fake_dockerd_pids)
+    monkeypatch.setattr("swarmdrill._internal.execution.health.dockerd_pids", fake_dockerd_pids)
     _, lab_cluster = simulated_lab(fake_time)
     with simulated_environment(fake_time):
         assert find_overloaded_machines(lab_cluster.of_machines(lab_cluster.managers[:1])) == overloaded
 
 
 def test_unmeasured_recovery_target_makes_the_verdict_unknown() -> None:
-    context: Any = SimpleNamespace(journal=Journal(), drill=SimpleNamespace(targets=Targets(rpo=60)))
+    context: Any = SimpleNamespace(journal=Journal(), spec=SimpleNamespace(targets=Targets(rpo=60)))
     healthy_lab = LabHealth(())
     # The drill has an RPO target, so measuring only the RTO is not enough.
     assert [*find_unknown_causes(context, [], Costs(rto=3), healthy_lab)] == ["rpo was not measured"]

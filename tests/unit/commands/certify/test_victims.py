@@ -9,12 +9,12 @@ from fakes.drilled.certified import write_drill
 from fakes.simulator.drill_lab import drill_lab
 from swarmdrill._internal.cli.certify.output import format_certificate
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, build_certificate
+from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.observe.state import ClusterState
-from swarmdrill._internal.pipeline.execution import disasters
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles
+from swarmdrill._internal.pipeline import disasters
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
 
 def stop_instead_of_replacing(roles, names):
@@ -38,7 +38,7 @@ def stop_instead_of_replacing(roles, names):
 def test_disaster_destroys_its_victim(fake_time, tmp_path, monkeypatch, entry, lost, leaders):
     monkeypatch.setattr(disasters, "boot_replacements", stop_instead_of_replacing)
     write_drill(tmp_path, entry)
-    drill = read_drill(tmp_path / "drill.yaml").drill
+    drill = read_drill(tmp_path / "drill.yaml").spec
     (disaster,) = drill.disaster_names
     with drill_lab(fake_time, tmp_path, workers=2) as (_, cluster):
         roles = MachineRoles.from_cluster(cluster, cluster.client_machine)

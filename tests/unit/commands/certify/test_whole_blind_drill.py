@@ -17,15 +17,15 @@ from fakes.simulator.commands.volumes import VolumeFiles
 from fakes.simulator.daemon import volume_path
 from fakes.simulator.docker.client import Refused
 from fakes.simulator.files import File, ShellError
+from swarmdrill._internal.agent.protocol import CopyReport, Reading
 from swarmdrill._internal.base.errors import LabBroken, SwarmdrillError
 from swarmdrill._internal.commands.certify.run import run_drill
+from swarmdrill._internal.data.databases import remote
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.data.databases import remote
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport, Reading
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import read_drill
 
-PACKAGES = tuple(f"swarmdrill._internal.{name}" for name in ("pipeline.data", "pipeline.control"))
+PACKAGES = tuple(f"swarmdrill._internal.{name}" for name in ("data", "pipeline.control"))
 VOLUME, BACKUP = volume_path("app_data"), "/root/data"
 SHARE = "/srv/share"
 RESTORE = f"""spoil-backup
@@ -138,7 +138,7 @@ class Drill:
         loaded = read_drill(project.directory / "drill.yaml")
         request = DrillRequest(loaded, {"app": read_compose(project.directory / "compose.yaml", {})})
         try:
-            outcome = run_drill(request, *loaded.drill.disaster_names, project.cluster, project.cluster.client_machine)
+            outcome = run_drill(request, *loaded.spec.disaster_names, project.cluster, project.cluster.client_machine)
         except SwarmdrillError:
             return STOPPED
         finally:

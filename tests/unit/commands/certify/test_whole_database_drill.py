@@ -12,13 +12,13 @@ from fakes.simulator.commands.database_drill import ADD_ORDER, BACKUP, FAIL, PAS
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, simulated_project
 from fakes.simulator.commands.traffic import FakeTraffic
 from fakes.simulator.files import ShellError
+from swarmdrill._internal.agent.protocol import CopyReport, Ignored
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.events import Waiting
 from swarmdrill._internal.base.trace import TRACE
+from swarmdrill._internal.data.databases import remote
 from swarmdrill._internal.judge.observation import STABLE_SECONDS
 from swarmdrill._internal.observe.tasks import TaskReader
-from swarmdrill._internal.pipeline.data.databases import remote
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport, Ignored
 from swarmdrill._internal.pipeline.outcome import STORED_OUTCOME
 
 QUERIED = {"seed": [ADD_ORDER, {"run": f"echo alice > {USERS_FILE}"}], "queries": [USERS_QUERY]}

@@ -19,12 +19,12 @@ from fakes.simulator.simulation import Simulation
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.events import Event, StepStarted
 from swarmdrill._internal.commands.certify.run import run_drill
+from swarmdrill._internal.data.tracker import DataTracker
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import read_drill
 
 STATE_DIR, VOLUME_DIR = "/var/lib/docker/swarm", "/var/lib/docker/volumes/app_data/_data"
 STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
@@ -79,7 +79,7 @@ class SimulatedLab:
         }
         drill_file.write_text(yaml.safe_dump(defaults | settings), encoding="utf-8")
         parsed = read_drill(drill_file)
-        (disaster,) = parsed.drill.disaster_names
+        (disaster,) = parsed.spec.disaster_names
         client = self.cluster.client_machine  # the machine outside the swarm
         assert client
         request = DrillRequest(parsed, {"app": read_compose(compose, {})})

@@ -14,8 +14,8 @@ from swarmdrill._internal.commands.certify.run import run_drill
 from swarmdrill._internal.judge.observation import TaskRun
 from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import read_drill
 
 MARKER = ".swarmdrill-marker"
 SEED = {"users": "alice", "photo": "a picture", "log.1": "monday", "log.2": "tuesday", "journal": "x" * 9000}
@@ -81,7 +81,7 @@ class Drill:
         project.write_drill(defaults | {"data": data, "strict": True} | settings)
         drill = read_drill(project.directory / "drill.yaml")
         request = DrillRequest(drill, {"app": read_compose(project.directory / "compose.yaml", {})})
-        outcome = run_drill(request, drill.drill.disaster_names[0], project.cluster, project.cluster.client_machine)
+        outcome = run_drill(request, drill.spec.disaster_names[0], project.cluster, project.cluster.client_machine)
         assert not project.world.unknown_commands
         self.coverage = {each.name: each.status for each in outcome.coverage if each.kind != "image"}
         self.findings = "\n".join(each.text for each in outcome.reasons)

@@ -13,11 +13,11 @@ from fakes.simulator.commands.probes import HttpProbes
 from fakes.simulator.commands.project import DATABASE, WEB, WEB_PROBE, simulated_project
 from fakes.simulator.files import ShellError
 from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.data.databases import first_start
 from swarmdrill._internal.judge.observation import TaskRun
 from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline import task_restarts
-from swarmdrill._internal.pipeline.data.databases import first_start
 
 RESTART, FIRST_RESTART = "restart the restored databases", "restart app_db"
 AT_RESTART = [FAIL, "fails-at-next-restart"]

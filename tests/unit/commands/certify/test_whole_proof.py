@@ -8,11 +8,11 @@ import pytest
 from fakes.simulator.commands.database_drill import FAIL, PASS, Drill
 from fakes.simulator.commands.project import simulated_project
 from fakes.simulator.commands.traffic import FakeTraffic
+from swarmdrill._internal.agent.protocol import CopyReport
 from swarmdrill._internal.commands.certify.certificate import metrics, page, summary
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, build_certificate
 from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import CopyReport
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
 GREEN = "#1a7f37"
 # Stops the service, and leaves its volume alone.
@@ -31,7 +31,7 @@ def certify(*outcomes):
     loaded = read_drill(Path("drill.yaml"))
     disasters = [each.disaster for each in outcomes]
     certificate = build_certificate(loaded, (), disasters, outcomes, {}, trial_count=1, repeat_command="")
-    certificate = add_missing_proof(certificate, loaded.drill, outcomes)
+    certificate = add_missing_proof(certificate, loaded.spec, outcomes)
     certificate = CERTIFICATE_ADAPTER.validate_json(CERTIFICATE_ADAPTER.dump_json(certificate))
     return certificate, "\n".join(line for each in summary.list_answers(certificate) for line in each.format())
 

@@ -14,8 +14,8 @@ from fakes.simulator.orchestrator import SERVICE
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.commands.certify.retry.attempts import Attempts
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
 VOLUME, SPARED_FILE = volume_path("app_data"), f"{volume_path('spared')}/file"
 STAGED_FILES = ("/tmp/staged", "/dev/shm/staged", "/run/lock/staged", "/var/lib/docker/staged")

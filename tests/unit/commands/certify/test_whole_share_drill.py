@@ -12,16 +12,15 @@ from fakes.simulator.commands.volumes import VolumeFiles
 from fakes.simulator.files import File
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.certify import lost_files
-from swarmdrill._internal.commands.certify.advice.shares import advise_on_store
 from swarmdrill._internal.commands.certify.run import run_drill
 from swarmdrill._internal.commands.certify.volume_options import name_stray_volumes
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.pipeline.backups import backup_checks, transfer
+from swarmdrill._internal.pipeline import backup_checks, backup_transfer, disasters
+from swarmdrill._internal.pipeline.advice.shares import advise_on_store
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.execution import disasters
-from swarmdrill._internal.pipeline.request.compose_file import read_compose
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.compose_file import read_compose
+from swarmdrill._internal.request.drill_file import read_drill
 
 SHARE, DATA = "/srv/share", "/srv/share/wiki"
 WIKI = {
@@ -41,7 +40,7 @@ class Drill:
         add_transfer_commands(project.handlers)
         project.patch.setattr(disasters, "boot_replacements", self.mark_replaced)
         # A simulated archive is no tar file.
-        project.patch.setattr(transfer, "inspect_copy", lambda _: transfer.BackupContents((), ()))
+        project.patch.setattr(backup_transfer, "inspect_copy", lambda _: backup_transfer.BackupContents((), ()))
         project.patch.setattr(lost_files, "_list_saved_files", lambda _: ())
         project.patch.setattr(backup_checks, "has_hollow_file", lambda _: False)
 
@@ -74,7 +73,7 @@ class Drill:
         project.write_drill(defaults | settings)
         drill = read_drill(project.directory / "drill.yaml")
         request = DrillRequest(drill, {"app": read_compose(project.directory / "compose.yaml", {})})
-        outcome = run_drill(request, drill.drill.disaster_names[0], project.cluster, project.cluster.client_machine)
+        outcome = run_drill(request, drill.spec.disaster_names[0], project.cluster, project.cluster.client_machine)
         assert not project.world.unknown_commands
         return outcome
 

@@ -9,17 +9,17 @@ from fakes.drilled.upgrades import decide_outcome, successful_upgrade
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.messages import quoted
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.cli.upgrades.options import WORKLOAD_DIRECTORY
-from swarmdrill._internal.cli.upgrades.rehearsal import _print_decision
-from swarmdrill._internal.cli.upgrades.stack_drill import build_stack_drill
+from swarmdrill._internal.cli.upgrade.options import WORKLOAD_DIRECTORY
+from swarmdrill._internal.cli.upgrade.rehearsal import _print_decision
+from swarmdrill._internal.cli.upgrade.stack_drill import build_stack_drill
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, run_preflight_checks
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import with_declared_replicas
 from swarmdrill._internal.commands.upgrade.report import page
 from swarmdrill._internal.commands.upgrade.report.answer import build_answer
 from swarmdrill._internal.judge.results import BeforeAfter
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.pipeline.request.compose_file import Adaptation, ComposeFile
+from swarmdrill._internal.reports import signature
+from swarmdrill._internal.request.compose_file import Adaptation, ComposeFile
 
 STACK = """\
 volumes: {data: {}}

@@ -12,10 +12,10 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import attribution, load
 from swarmdrill._internal.commands.upgrade.outcome import Requests
+from swarmdrill._internal.execution import docker_failures
+from swarmdrill._internal.execution.docker_failures import find_bugs_in_steps
 from swarmdrill._internal.judge.attribution import LabHealth, difference_finding, is_timeout, timeout_finding
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.pipeline import docker_failures
-from swarmdrill._internal.pipeline.docker_failures import find_bugs_in_steps
 
 TIMEOUT = timeout_finding(message("no leader"))
 LOST_SECRET = difference_finding(message("secret/token is lost"))

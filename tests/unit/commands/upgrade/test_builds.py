@@ -4,7 +4,7 @@ import pytest
 
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.cli.upgrades.builds import choose_builds, describe_builds
+from swarmdrill._internal.cli.upgrade.builds import choose_builds, describe_builds
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.lab.machines.build import releases
 

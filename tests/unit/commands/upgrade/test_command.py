@@ -19,7 +19,7 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import main
-from swarmdrill._internal.cli.upgrades import preflight, trials
+from swarmdrill._internal.cli.upgrade import preflight, trials
 from swarmdrill._internal.commands.upgrade.job import Ending
 from swarmdrill._internal.commands.upgrade.move_plan import MemberOrder, SwarmSize, format_moves
 from swarmdrill._internal.commands.upgrade.outcome import Decision

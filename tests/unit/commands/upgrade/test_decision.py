@@ -41,7 +41,7 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckR
 from swarmdrill._internal.commands.upgrade.report import page
 from swarmdrill._internal.commands.upgrade.request import Depth, UpgradeRequest
 from swarmdrill._internal.judge.attribution import difference_finding, timeout_finding
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 # An outage of 1 s was measured, but the load generator once stalled for 1.9 s (`latest` is its greatest lag).
 REQUESTS_WITH_STALL = Requests(sent=900, failed=0, outages={"page": 1.0}, latest=1.9)

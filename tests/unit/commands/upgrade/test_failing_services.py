@@ -11,7 +11,7 @@ from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.judge.observation import Observation, Service, TaskRun
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.request.compose_file import Adaptation
+from swarmdrill._internal.request.compose_file import Adaptation
 
 SHORT, LONG = TaskRun("a", "1", "manager1", 2), TaskRun("b", "1", "manager1", 30)
 CRASHING = Service("replicated", 1, running=(SHORT,), crashed=(SHORT, SHORT), error="non-zero exit (1)")

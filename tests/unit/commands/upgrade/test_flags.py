@@ -4,7 +4,7 @@ import argparse
 
 import pytest
 
-from swarmdrill._internal.cli.upgrades.flags import add_arguments
+from swarmdrill._internal.cli.upgrade.flags import add_arguments
 
 
 def test_stack_option_may_repeat_a_file_but_not_name_a_second_one(capsys):

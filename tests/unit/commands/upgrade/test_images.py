@@ -24,9 +24,9 @@ from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, Decis
 from swarmdrill._internal.commands.upgrade.report import page
 from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.lab.swarm.parallel import on_each
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.pipeline.request.compose_file import Adaptation
-from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
+from swarmdrill._internal.reports import signature
+from swarmdrill._internal.request.compose_file import Adaptation
+from swarmdrill._internal.request.stacks.substitutes import STAND_IN_IMAGE
 
 NODE = machine("manager1")
 # nginx is the lab's built-in image. If it is missing when Docker restarts, the lab loads it again. The next listing

@@ -11,7 +11,7 @@ import pytest
 from swarmdrill._internal.commands.upgrade import load
 from swarmdrill._internal.commands.upgrade.histogram import Histogram
 from swarmdrill._internal.pipeline.monitoring.monitor import Sample
-from swarmdrill._internal.pipeline.request.drill_file import Probe
+from swarmdrill._internal.request.drill_file import Probe
 
 PROBE_URL = "http://{node}/"
 # The number of nodes that must answer the probe in a healthy swarm.

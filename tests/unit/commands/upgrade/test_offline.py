@@ -386,7 +386,7 @@ def test_the_reports_of_the_last_rehearsal_are_untouched(upgrade):
 def test_the_command_does_not_import_the_lab():
     """The lab's code needs pytest and pydantic, so neither may be loaded."""
     code = (
-        "import sys, swarmdrill._internal.cli.upgrades.upgrade; sys.exit(bool({'pytest', 'pydantic'} & {*sys.modules}))"
+        "import sys, swarmdrill._internal.cli.upgrade.upgrade; sys.exit(bool({'pytest', 'pydantic'} & {*sys.modules}))"
     )
     assert subprocess.run([sys.executable, "-c", code]).returncode == 0
 

@@ -15,10 +15,10 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import run
 from swarmdrill._internal.commands.upgrade.move_plan import Move, SwarmSize
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
+from swarmdrill._internal.execution import health
 from swarmdrill._internal.judge.attribution import DockerFailure, LabHealth, MachineHealth
 from swarmdrill._internal.judge.engine_log import EngineExit, ExitKind
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.pipeline import health
 
 HEALTHY = LabHealth((MachineHealth("manager1"),))
 OVERLOADED = LabHealth((MachineHealth("manager1", overloaded=True),))

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmdrill._internal.cli.backups.reading import read_all
+from swarmdrill._internal.cli.verify.reading import read_all
 from swarmdrill._internal.commands.upgrade.preflight.api_fields import visible_fields
 from swarmdrill._internal.commands.upgrade.preflight.checks import run_preflight_checks
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts

@@ -13,10 +13,10 @@ from fakes.simulator.commands.state_backup import plan_state_restore
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.state_directory import SWARM
-from swarmdrill._internal.cli.upgrades import from_backup, options, preflight
+from swarmdrill._internal.cli.upgrade import from_backup, options, preflight
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy, assign_nodes
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 # Like the built-in drill, this one leaves it to the rehearsal to start the managers.
 STOP = {"run": "systemctl stop docker.socket docker"}

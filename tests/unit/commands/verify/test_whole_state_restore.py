@@ -11,7 +11,7 @@ from fakes.simulator.commands.state_backup import plan_state_restore
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import ShellError
 from fakes.simulator.machine_failures import MachineFailure
-from swarmdrill._internal.cli.backups import unlock, verify_in_lab
+from swarmdrill._internal.cli.verify import unlock, verify_in_lab
 
 PACKET_LOG = r"tail \S+ \S+/watch-packets\.output .*"
 WATCHER_STATUS = "systemctl is-active swarmdrill-watch@watch-packets"

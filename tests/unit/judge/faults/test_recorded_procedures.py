@@ -10,17 +10,17 @@ from dataclasses import replace
 import pytest
 
 from nightly.faults.cases import DIRECTORY, load_cases
-from swarmdrill._internal.commands.certify.advice.faults import add_fault_advice
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.faults.properties import FAULT_CAUSES, judge_faults
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.pipeline.advice.faults import add_fault_advice
+from swarmdrill._internal.request.drill_file import read_drill
 
 CASES = load_cases()
 
 
 @pytest.mark.parametrize("case", CASES.values(), ids=CASES)
 def test_procedure_gets_the_expected_verdict(case):
-    assert read_drill(case.drill_file).drill.name == case.name
+    assert read_drill(case.drill_file).spec.name == case.name
     assert case.find_mismatch(case.read_recording()) == ""
 
 

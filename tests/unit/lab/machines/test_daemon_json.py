@@ -13,7 +13,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.lab.machines.containers import engine_probe, privilege_probe
-from swarmdrill._internal.pipeline.request.drill_file import read_drill
+from swarmdrill._internal.request.drill_file import read_drill
 
 
 def load_config_text(tmp_path: Path, text: str) -> daemon_json.DaemonConfig:

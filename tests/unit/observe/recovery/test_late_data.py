@@ -14,7 +14,7 @@ from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.judge.database_model import TableDifference
 from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.observe.processes import Process
+from swarmdrill._internal.observe.processes import RoleProcess
 from swarmdrill._internal.observe.recovery import wait
 
 
@@ -53,7 +53,7 @@ def run_wait(restored, fake_time, monkeypatch):
             state = replace(lacking(missing_at(fake_time.now - began)), **fields)
             return replace(basics, data=replace(restored.observation.data, databases={key: state, **peers}))
 
-        job = Process("sleep", "bash", "restore.service", "manager1", seconds=2)
+        job = RoleProcess("sleep", "bash", "restore.service", "manager1", seconds=2)
         observer = Mock(
             cluster=Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True),
             observe_basics=observe_basics,

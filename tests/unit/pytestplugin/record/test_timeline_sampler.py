@@ -11,9 +11,9 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ClaimRefuted, LabBroken, NotProven
 from swarmdrill._internal.base.events import Event, StepFinished
 from swarmdrill._internal.base.messages import quoted
+from swarmdrill._internal.observe.node_status import NodePoller
 from swarmdrill._internal.pytestplugin.record.timeline_sampler import TimelineSampler
 from swarmdrill._internal.reports.timeline import lanes
-from swarmdrill._internal.training.board.node_status import NodePoller
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ import pytest
 
 from fakes.workers import FakeWorker, HostLoss, SimulatedRun, by_node_id, load_scheduler, simulate_run, unit_scheduler
 from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS
-from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
+from swarmdrill._internal.reports.shards.grouping import ScenarioEstimate
 
 DEFAULT_SHAPE = ""
 # Durations in a full drill on 2026-12-19 (26.1.5), by lab shape and including resets; eight scenarios were skipped. A

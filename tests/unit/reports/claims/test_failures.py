@@ -7,6 +7,7 @@ claim on one lab setup.
 
 import pytest
 
+from claims_pages import markdown
 from fakes.stored_runs import (
     HELD,
     REFUTED,
@@ -20,7 +21,7 @@ from fakes.stored_runs import (
     record,
     run_id,
 )
-from swarmdrill._internal.reports.claims import html, markdown
+from swarmdrill._internal.reports.claims import html
 from swarmdrill._internal.reports.results.claims import Provenance
 from swarmdrill._internal.reports.results.records import ScenarioRecord
 

@@ -23,7 +23,7 @@ from fakes.stored_runs import (
     trials,
 )
 from swarmdrill._internal.base.events import Outcome
-from swarmdrill._internal.reports.results.cells import CellFinding, Column
+from swarmdrill._internal.reports.results.cells import CellFinding, SetupColumn
 from swarmdrill._internal.reports.results.claims import Provenance
 from swarmdrill._internal.reports.results.evidence import TrialCounts
 
@@ -141,7 +141,7 @@ class TestVersionChanges:
         trial = record(make_verdict("D1", HELD), engine="26.1.5 to 28.5.2")
         runs = [make_run(trial, id=run_id(1, engine), engine=engine) for engine in ("26.1.5", "28.5.2")]
         matrix = build([make_claim()], runs)
-        assert matrix.columns == (Column("26.1.5 to 28.5.2", "docker"),)
+        assert matrix.columns == (SetupColumn("26.1.5 to 28.5.2", "docker"),)
         assert only_cell(matrix).counts == TrialCounts(held=2)
 
     def test_version_changes_come_after_single_versions(self) -> None:

@@ -36,7 +36,7 @@ from fakes.stored_runs import (
     trials,
 )
 from swarmdrill._internal.base.events import Outcome
-from swarmdrill._internal.reports.results.cells import Cell, CellFinding, Column, version_sort_key
+from swarmdrill._internal.reports.results.cells import Cell, CellFinding, SetupColumn, version_sort_key
 from swarmdrill._internal.reports.results.evidence import MAX_OBSERVATIONS_SHOWN, TrialCounts, rerun_command
 from swarmdrill._internal.reports.results.records import ScenarioRecord
 
@@ -221,10 +221,10 @@ class TestOrder:
             for engine, provider in pairs
         ]
         assert build([], runs).columns == (
-            Column("20.10.5", "other"),
-            Column("20.10.24", "docker"),
-            Column("26.1.5", "docker"),
-            Column("26.1.5", "libvirt"),
+            SetupColumn("20.10.5", "other"),
+            SetupColumn("20.10.24", "docker"),
+            SetupColumn("26.1.5", "docker"),
+            SetupColumn("26.1.5", "libvirt"),
         )
 
     def test_non_numeric_versions_can_be_sorted(self) -> None:

@@ -22,7 +22,7 @@ PACKAGE = {
     "members/quorum.py": "from swarmdrill._internal.observe import state\n\ndef lose(cluster): state.read(cluster)\n",
     "observe/state.py": "from swarmdrill._internal.base import waiting\n\ndef read(cluster): return 1\n",
     "observe/lab_guard.py": "def check(cluster): ...\n",
-    "observe/ports.py": "PORT = 1\n",
+    "scenario_support/ports.py": "PORT = 1\n",
     "procedures/loading.py": "from swarmdrill._internal.procedures.cold_backup import DocumentProcedure\n",
     "procedures/cold_backup.py": "class DocumentProcedure: ...\n",
     "lab/swarm/cluster.py": "class Cluster: ...\n",
@@ -46,9 +46,9 @@ def test_digest_covers_imported_modules_and_fixtures(module: str) -> None:
     assert digest(changed={f"{module}.py": changed}) != digest()
 
 
-@pytest.mark.parametrize("module", ["base/waiting", "observe/ports"])
+@pytest.mark.parametrize("module", ["base/waiting", "scenario_support/ports"])
 def test_digest_ignores_infrastructure_and_unimported_modules(module: str) -> None:
-    """`base/waiting` is imported indirectly, but is infrastructure. Nothing imports `observe/ports`."""
+    """`base/waiting` is imported indirectly, but is infrastructure. Nothing imports `scenario_support/ports`."""
     assert digest(changed={f"{module}.py": "SOMETHING = 1\n"}) == digest()
 
 
@@ -73,27 +73,6 @@ def test_the_digest_covers_the_probes(module):
     file = locations.scenarios_directory() / "restore" / "test_restore_one.py"
     digest_after_edit = SourceDigester(read_edited_source).digest(file.read_text(encoding="utf-8"))
     assert digest_after_edit != source_digests.file_digest(file)
-
-
-@pytest.mark.parametrize(
-    ("statement", "module", "is_covered"),
-    [
-        ("from swarmdrill.workload import volumes", "lab/workload/volumes.py", True),
-        ("from swarmdrill.drill.stacks.placement import Constraint", "pipeline/stacks/constraints.py", True),
-        # Without the prefix `swarmdrill`, this imports somebody else's package.
-        ("from workload import volumes", "lab/workload/volumes.py", False),
-    ],
-)
-def test_digest_follows_the_import_paths_of_earlier_releases(statement, module, is_covered):
-    """`statement` imports `module` by a former path. compat/moves.json maps former paths to current ones."""
-
-    def digest_with(code):
-        moves = source_digests.read_package_source("compat/moves.json")
-        read_source = {"compat/moves.json": moves, f"_internal/{module}": code}.get
-        return SourceDigester(read_source).digest(statement)
-
-    edit_changes_digest = digest_with("A = 1") != digest_with("A = 2")
-    assert edit_changes_digest is is_covered
 
 
 def test_every_built_in_scenario_declares_a_revision():

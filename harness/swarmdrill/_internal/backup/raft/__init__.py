@@ -1,1 +1,1 @@
-"""Model SwarmKit's Raft without a lab: parse election logs, predict a restore's outcomes, and simulate their odds."""
+"""Model SwarmKit's Raft without a lab: parse election logs, and predict a restore's outcomes."""

@@ -15,9 +15,8 @@ from swarmdrill._internal.cli.printing import print_message, print_to_stderr
 from swarmdrill._internal.commands.certify.certificate import default_key, files, metrics
 from swarmdrill._internal.commands.certify.certificate.document import Certificate
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.reports import attempts
-from swarmdrill._internal.reports.fleet import batch
+from swarmdrill._internal.reports import attempts, signature
+from swarmdrill._internal.reports.shards import batch
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -39,30 +39,30 @@ from swarmdrill._internal.commands.certify.certificate import default_key, files
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, add_faults, build_certificate
 from swarmdrill._internal.commands.certify.certificate.faults import combine_reports
 from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
+from swarmdrill._internal.commands.certify.faults.outcome import FaultOutcome, FaultReport
+from swarmdrill._internal.commands.certify.faults.restores import choose_disaster
+from swarmdrill._internal.execution.logins import require_passwords
 from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.recording import write_recordings
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.lab.machines.build import releases
-from swarmdrill._internal.pipeline import accept_rules
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.execution.logins import require_passwords
-from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultReport
-from swarmdrill._internal.pipeline.faults.restores import choose_disaster
 from swarmdrill._internal.pipeline.job import Job
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.preflight import Preflight, check_drill, find_unknown_step_nodes
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.disaster_names import describe_unlisted_disaster
-from swarmdrill._internal.pipeline.request.disaster_traits import LostMachines, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName, LabSection, LoadedDrill, read_drill
-from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
-from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure
-from swarmdrill._internal.pipeline.stacks import placement
-from swarmdrill._internal.pipeline.stacks.file_servers import RemoteVolume
+from swarmdrill._internal.preflight.checks import Preflight, check_drill, find_unknown_step_nodes
 from swarmdrill._internal.procedures.loading import load_procedure
 from swarmdrill._internal.reports.answer import Answer, Style
-from swarmdrill._internal.reports.fleet import batch, job_durations
+from swarmdrill._internal.reports.shards import batch, job_durations
+from swarmdrill._internal.request import accept_rules
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.disaster_names import describe_unlisted_disaster
+from swarmdrill._internal.request.disaster_traits import LostMachines, traits_of
+from swarmdrill._internal.request.drill_file import Disaster, DisasterName, LabSection, LoadedDrill, read_drill
+from swarmdrill._internal.request.fields import MACHINE_NAME, On
+from swarmdrill._internal.request.python_procedure import load_python_procedure
+from swarmdrill._internal.request.stacks import placement
+from swarmdrill._internal.request.stacks.file_servers import RemoteVolume
 
 _CertifyJob = Job[DrillRequest, DrillOutcome | FaultOutcome]  # a request to a pytest session, and its results
 DEFAULT_DRILL_FILE = "drill.yaml"
@@ -124,7 +124,7 @@ def _load_drill(path: str, arguments: argparse.Namespace) -> LoadedDrill:
         raise UsageProblem(message("There is no {file} here. Write one with `swarmdrill init`.", file=path))
     drill = read_drill(locations.expand_home(path), check_files=False)
     if getattr(arguments, "strict", False):
-        return LoadedDrill(drill.file, drill.drill.model_copy(update={"strict": True}))  # `.drill`: the parsed file
+        return LoadedDrill(drill.file, drill.spec.model_copy(update={"strict": True}))  # `.drill`: the parsed file
     return drill
 
 
@@ -132,7 +132,7 @@ def _require_unique_names(drills: Mapping[str, LoadedDrill]) -> None:
     """Raise UsageProblem for a duplicate name, because one drill's certificate would pass for the other's."""
     files_by_name: dict[str, str] = {}
     for path, drill in drills.items():
-        first_path = files_by_name.setdefault(drill.drill.name, path)
+        first_path = files_by_name.setdefault(drill.spec.name, path)
         if first_path != path:
             problem = message("{other} uses the same name: give each drill a unique name", other=first_path)
             raise drill.file.error_at(("name",), problem)
@@ -157,10 +157,10 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
         drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=custom_engine
     )
     disaster_count = 0 if has_only_faults(arguments) else len(disasters)
-    fault_lab_weight = _DISASTERS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
+    fault_lab_weight = _DISASTERS_PER_FAULT_LAB if select_faults(arguments, drill.spec) else 0
     seconds = job_durations.estimate_certify_seconds((disaster_count + fault_lab_weight) * arguments.trials)
     command = ("certify", path, *options, f"--batch-dir={job_settings.reports_dir}")  # of the child process
-    return batch.BatchJob(title, words=command, seconds=seconds, request=fingerprint, drill=drill.drill.name)
+    return batch.BatchJob(title, words=command, seconds=seconds, request=fingerprint, drill=drill.spec.name)
 
 
 def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) -> ExitStatus:
@@ -172,7 +172,7 @@ def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) 
             drill = drills[path] = _load_drill(path, arguments)
             options = with_drill_options(drill, arguments)
             settings = _job_settings(drill, options)
-            if drill.drill.lab.engine_from:
+            if drill.spec.lab.engine_from:
                 settings = with_custom_engine(settings, options)
             preflight, _procedure_paths = _run_preflight(drill, options, settings)
             preflight_by_file[path] = preflight
@@ -198,7 +198,7 @@ def _run_preflight(
     with preflight.collect_problems():
         require_possible_faults(arguments, drill, settings.managers)
         # First, because a terminal's question about the last warning may follow.
-        preflight.warnings[:0] = warn_of_skipped_faults(select_faults(arguments, drill.drill), drill.drill)
+        preflight.warnings[:0] = warn_of_skipped_faults(select_faults(arguments, drill.spec), drill.spec)
     with preflight.collect_problems():
         releases.find_release(settings.engine)  # raises for an unknown version
         requested_engine = read_requested_settings(drill, arguments).engine
@@ -225,7 +225,7 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
     settings = with_custom_engine(derive_settings(drill, arguments, repeat=arguments.trials), arguments)
     preflight, procedure_paths = _run_preflight(drill, arguments, settings)
     test_storage = confirm_test_storage(drill, preflight.stacks)
-    faults = select_faults(arguments, drill.drill, settings.managers)
+    faults = select_faults(arguments, drill.spec, settings.managers)
     disasters = [] if has_only_faults(arguments) else _select_disasters(arguments, drill)
     pull_images(drill, preflight.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
     inputs = InputDigests(drill, preflight.stacks, procedure_paths, settings.daemon_json)  # hashes the input files
@@ -261,7 +261,7 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
         inputs.signed_digests,
         disasters,
         [each for each in job.results if isinstance(each, DrillOutcome)],
-        _describe_lab(settings, drill.drill.lab, publish_as_host=arguments.publish_as_host),
+        _describe_lab(settings, drill.spec.lab, publish_as_host=arguments.publish_as_host),
         trial_count=arguments.trials,
         repeat_command=batches.format_command_line(arguments.command_line),
         previous_digest=previous_digest,
@@ -272,7 +272,7 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
     )
     certificate = add_faults(certificate, drill, _combine_fault_reports(job, arguments.trials))
     verdict_of_labs = certificate.verdict
-    certificate = add_missing_proof(certificate, drill.drill, job.results)
+    certificate = add_missing_proof(certificate, drill.spec, job.results)
     # A drill that has dropped a disaster since its last pass fails once, so that the loss of coverage is noticed.
     removed_by_drill = files.find_removed_disasters([certificate], settings.reports_dir, *arguments.batch_dir)
     removed_disasters = removed_by_drill.get(certificate.name, ())
@@ -346,11 +346,11 @@ def _print_verdict(
 
 def _select_disasters(arguments: argparse.Namespace, drill: LoadedDrill) -> list[DisasterName]:
     """Return the disasters that --disaster names, without duplicates; by default, all of the drill's."""
-    known = {each.value: each for each in drill.drill.disaster_names}
+    known = {each.value: each for each in drill.spec.disaster_names}
     if unknown := [each for each in arguments.disaster if each not in known]:
         problem = describe_unlisted_disaster(unknown[0], list(known), built_in=list(Disaster))
         raise drill.file.error_at(("disasters",), problem)
-    return [known[name] for name in dict.fromkeys(arguments.disaster)] or drill.drill.disaster_names
+    return [known[name] for name in dict.fromkeys(arguments.disaster)] or drill.spec.disaster_names
 
 
 def _explain_impossible_disasters(
@@ -364,16 +364,16 @@ def _explain_impossible_disasters(
     if Disaster.WORKER_LOST in disasters and not settings.workers:
         yield message("worker-lost needs a worker. Set lab.workers.")
     nodes = placement.lab_nodes(settings.managers, settings.workers, {})
-    custom_steps = (step for each in disasters for step in drill.drill.custom_disasters.get(each, ()))
-    victims = (victim for each, victim in drill.drill.victims.items() if each in disasters)
+    custom_steps = (step for each in disasters for step in drill.spec.custom_disasters.get(each, ()))
+    victims = (victim for each, victim in drill.spec.victims.items() if each in disasters)
     for target in (*victims, *(step.on for step in custom_steps)):
         needed_node = "worker1" if target == On.WORKERS else target  # `on` names a machine or a group
         if MACHINE_NAME.fullmatch(needed_node) and needed_node not in nodes:
             yield message(
                 "the lab has no {machine}. Raise lab.managers or lab.workers, or name another node.", machine=target
             )
-    has_secrets = drill.drill.external.secrets or any(each.file.data.get("secrets") for each in stacks.values())
-    if Disaster.SECRETS_REMOVED in disasters and not has_secrets and not drill.drill.has_setup_steps:
+    has_secrets = drill.spec.external.secrets or any(each.file.data.get("secrets") for each in stacks.values())
+    if Disaster.SECRETS_REMOVED in disasters and not has_secrets and not drill.spec.has_setup_steps:
         yield message("the disaster secrets-removed needs a stack with secrets")
 
 

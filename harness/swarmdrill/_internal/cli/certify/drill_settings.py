@@ -1,4 +1,4 @@
-"""Derive the lab's settings and stacks from a user's drill file (drill.yaml), whose content is `drill.drill`."""
+"""Derive the lab's settings and stacks from a user's drill file (drill.yaml), whose content is `drill.spec`."""
 
 import argparse
 import re
@@ -11,9 +11,9 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import OPTIONS, Settings, ini_lookup, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.engine_choice import choose_engine_for_version
-from swarmdrill._internal.pipeline.preflight import check_drill
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
+from swarmdrill._internal.preflight.checks import check_drill
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.drill_file import LoadedDrill
 
 _DRILL_SETTING = re.compile(r"\s(data|external|lab)\.[a-z]|under (images|provision|variables)")
 
@@ -26,7 +26,7 @@ def derive_settings(drill: LoadedDrill, arguments: argparse.Namespace, **overrid
 
 def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, **overrides: object) -> Settings:
     """Return the settings as given. Precedence: command line, `overrides`, drill file, environment, ini file."""
-    lab = drill.drill.lab
+    lab = drill.spec.lab
     from_drill: Mapping[str, Any] = {
         "managers": lab.managers,
         "workers": lab.workers,
@@ -38,7 +38,7 @@ def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, *
         "timeout_scale": lab.timeout_scale,
         "daemon_json": lab.daemon_json and drill.resolve_path(lab.daemon_json).absolute(),
         # A drill's lab always has a client machine; "yes" means one without extra packages.
-        "client": ",".join(drill.drill.client_image_packages) or "yes",
+        "client": ",".join(drill.spec.client_image_packages) or "yes",
         **overrides,
     }
     from_arguments = {option.name: getattr(arguments, option.name, None) for option in OPTIONS}
@@ -54,7 +54,7 @@ def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, *
 
 def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> argparse.Namespace:
     """Fill in omitted options from the drill file. This covers those that `Settings` lacks, such as `trials`."""
-    lab = drill.drill.lab
+    lab = drill.spec.lab
     command_line = vars(arguments)
     has_engine = command_line.get("engine") or command_line.get("engine_from")
     engine_files = str(drill.resolve_path(lab.engine_from).absolute()) if lab.engine_from and not has_engine else None
@@ -65,7 +65,7 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
         "base": lab.base,
     }
     merged = {name: command_line.get(name) or value for name, value in from_drill.items()}
-    trials = drill.drill.trials if command_line.get("trials") is None else command_line["trials"]
+    trials = drill.spec.trials if command_line.get("trials") is None else command_line["trials"]
     return argparse.Namespace(**{**command_line, **merged, "trials": trials})
 
 

@@ -15,34 +15,34 @@ from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.engine_match import match_drill_engine
 from swarmdrill._internal.cli.option_types import add_option, add_path, add_repeatable
-from swarmdrill._internal.commands import schemas
-from swarmdrill._internal.commands.certify.scaffold import from_files, from_swarm, gaps
-from swarmdrill._internal.commands.certify.scaffold.databases import describe_databases
-from swarmdrill._internal.commands.certify.scaffold.discovery import find_stack
-from swarmdrill._internal.commands.certify.scaffold.draft import NO_DATA, Draft
-from swarmdrill._internal.commands.certify.scaffold.host_needs import adapt_to_host
-from swarmdrill._internal.commands.certify.scaffold.procedure import (
+from swarmdrill._internal.commands.init import from_files, from_swarm, gaps
+from swarmdrill._internal.commands.init.databases import describe_databases
+from swarmdrill._internal.commands.init.discovery import find_stack
+from swarmdrill._internal.commands.init.draft import NO_DATA, Draft
+from swarmdrill._internal.commands.init.editor_schema import SCHEMA_FILE, read_schema
+from swarmdrill._internal.commands.init.host_needs import adapt_to_host
+from swarmdrill._internal.commands.init.procedure import (
     DIRECTORY,
     SETTINGS_FILE,
     Procedure,
     read_scripts,
     recommended_procedure,
 )
-from swarmdrill._internal.commands.certify.scaffold.script_drill import ScriptDrill, draft_script_drill
-from swarmdrill._internal.commands.certify.scaffold.service_drill.drill import (
+from swarmdrill._internal.commands.init.script_drill import ScriptDrill, draft_script_drill
+from swarmdrill._internal.commands.init.service_drill.drill import (
     describe_backup_labels,
     draft_service_drill,
 )
-from swarmdrill._internal.commands.certify.scaffold.shares import add_shares
-from swarmdrill._internal.commands.certify.scaffold.unset_variables import describe_unset_variables
+from swarmdrill._internal.commands.init.shares import add_shares
+from swarmdrill._internal.commands.init.unset_variables import describe_unset_variables
 from swarmdrill._internal.host import client
 from swarmdrill._internal.lab.machines import hosts
 from swarmdrill._internal.lab.machines.build import sources
-from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill, read_drill
-from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
 from swarmdrill._internal.pipeline.swarm_snapshot import read_swarm_snapshot
+from swarmdrill._internal.request.drill_file import Drill, LoadedDrill, read_drill
+from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
 
-DRILL_FILE, SCHEMA_FILE = "drill.yaml", "drill.schema.json"
+DRILL_FILE = "drill.yaml"
 SERVICE_DRILL_FILE = "drill-backup-service.yaml"
 _GITIGNORE = ".gitignore"
 _GIT_IGNORED = ("reports/", f"{locations.STATE_DIRECTORY_NAME}/")
@@ -71,7 +71,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> None:
     """Write the drill, its schema and, unless the user has one, a procedure. Existing files are never changed."""
-    is_schema_current = Path(SCHEMA_FILE).is_file() and Path(SCHEMA_FILE).read_bytes() == schemas.schema_json().encode()
+    is_schema_current = Path(SCHEMA_FILE).is_file() and Path(SCHEMA_FILE).read_bytes() == read_schema().encode()
     new_files = [DRILL_FILE] if is_schema_current else [DRILL_FILE, SCHEMA_FILE]
     if conflicts := [file for file in new_files if os.path.lexists(file)]:
         conflicts += filter(os.path.lexists, [SERVICE_DRILL_FILE])
@@ -106,7 +106,7 @@ def _write_for_scripts(found: ScriptDrill, settings: Settings) -> None:
     assumptions = [message("  - {gap}", gap=each) for each in found.assumptions]
     lines = [
         *([NO_DATA] if has_data and not checks_data else []),
-        *_summarize_draft(drill.drill, draft),
+        *_summarize_draft(drill.spec, draft),
         message("The draft assumes:\n{lines:lines}", lines=assumptions),
         *file_lines,
         _describe_next_step(DRILL_FILE) if has_data else _NEXT_STEP,
@@ -122,7 +122,7 @@ def _write_for_cold_backup(draft: Draft, settings: Settings) -> None:
     procedure = recommended_procedure(draft.hosts, draft.stack_files, has_data=draft.has_data, has_server=has_apt)
     file_lines = list(_describe_files(procedure))
     drill = _write_drill_files(draft, procedure)
-    lines = [*_summarize_draft(drill.drill, draft), *file_lines]
+    lines = [*_summarize_draft(drill.spec, draft), *file_lines]
     warnings = gaps.warn_of_uncovered_data(drill, draft.stacks, hosts.selected_host(settings))
     if service_lines := list(_write_service_drill(draft)):
         print(*map(localized, service_lines), sep="\n", end="\n\n")
@@ -179,7 +179,7 @@ def _write_drill_files(draft: Draft, procedure: Procedure) -> LoadedDrill:
             message("No drill was written, because a drill cannot describe these stacks:\n{why}", why=problem.message)
         ) from None
     gitignore_text = "".join(f"/{each}\n" for each in _GIT_IGNORED)
-    _create_missing_files({SCHEMA_FILE: schemas.schema_json(), _GITIGNORE: gitignore_text, **procedure.files})
+    _create_missing_files({SCHEMA_FILE: read_schema(), _GITIGNORE: gitignore_text, **procedure.files})
     return drill
 
 

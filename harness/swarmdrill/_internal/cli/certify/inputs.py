@@ -15,18 +15,18 @@ from swarmdrill._internal.commands.certify.certificate.document import (
     digest_input_files,
     digest_private_files,
 )
+from swarmdrill._internal.execution.logins import require_passwords
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.capabilities import describe_missing_capabilities
-from swarmdrill._internal.pipeline.execution.logins import require_passwords
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
-from swarmdrill._internal.pipeline.request.python_procedure import (
+from swarmdrill._internal.procedures import loading
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.python_procedure import (
     load_python_procedure,
     procedure_source_files,
     required_capabilities,
 )
-from swarmdrill._internal.pipeline.stacks import images
-from swarmdrill._internal.procedures import loading
+from swarmdrill._internal.request.stacks import images
 
 
 class InputDigests:
@@ -90,8 +90,8 @@ def pull_images(
         return
     if not is_quiet:
         print_to_stderr(message("Pulling {images:,}", images=missing))
-    errors = images.pull(missing, host, drill.drill.logins, process_environment())
+    errors = images.pull(missing, host, drill.spec.logins, process_environment())
     lines = [message("This host cannot pull {image}: {why}", image=image, why=why) for image, why in errors.items()]
-    if lines and drill.drill.lab.is_isolated:
+    if lines and drill.spec.lab.is_isolated:
         raise UsageProblem(message("{lines:lines}", lines=lines))
     output.print_warnings(lines)

@@ -9,7 +9,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.option_types import add_path
 from swarmdrill._internal.cli.printing import print_message
 from swarmdrill._internal.commands.certify.certificate import files
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

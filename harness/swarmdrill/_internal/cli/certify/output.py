@@ -9,9 +9,9 @@ from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.commands.certify.certificate import files, summary
 from swarmdrill._internal.commands.certify.certificate.document import Certificate
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 from swarmdrill._internal.reports import owned_files
 from swarmdrill._internal.reports.answer import PLAIN, Answer, Label, Style
+from swarmdrill._internal.request.drill_file import DisasterName
 
 
 def format_certificate(

@@ -13,9 +13,9 @@ from swarmdrill._internal.cli.added_results import add_failed_case
 from swarmdrill._internal.cli.certify.output import removed_disasters_message
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.reports.fleet import batch
-from swarmdrill._internal.reports.fleet.merged_batch import MergedBatch
+from swarmdrill._internal.reports.shards import batch
+from swarmdrill._internal.reports.shards.merged_batch import MergedBatch
+from swarmdrill._internal.request.drill_file import DisasterName
 
 
 def report_removed_disasters(disasters: Sequence[DisasterName], settings: Settings) -> None:

@@ -18,13 +18,13 @@ from swarmdrill._internal.commands.certify.retry.attempts import Attempts
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.reports.answer import Style
+from swarmdrill._internal.request.drill_file import LoadedDrill
 
 _LONGEST_WAIT_SECONDS = 2**31 - 1  # `select` accepts no more
 
 
-class Choice(StrEnum):
+class RetryChoice(StrEnum):
     RESTORE_AGAIN = "r"
     START_AGAIN = "s"
     NEW_LAB = "n"
@@ -49,10 +49,10 @@ class RetryPrompt:
         were_inputs_unchanged = not self.inputs.list_changed()
         self._print_outcome(attempts, first_outcome, private_names)
         has_retried = False
-        while (choice := self._ask(attempts)) in (Choice.RESTORE_AGAIN, Choice.START_AGAIN):
+        while (choice := self._ask(attempts)) in (RetryChoice.RESTORE_AGAIN, RetryChoice.START_AGAIN):
             self._retry(attempts, choice)
             has_retried = True
-        self.wants_new_lab = choice is Choice.NEW_LAB
+        self.wants_new_lab = choice is RetryChoice.NEW_LAB
         if self.wants_new_lab:
             return False
         if not self.inputs.list_changed():
@@ -63,8 +63,8 @@ class RetryPrompt:
         _show(message("The summary below is that of the first attempt, before your edits."))
         return False
 
-    def _retry(self, attempts: Attempts, choice: Choice) -> None:
-        attempt = attempts.restore_again if choice is Choice.RESTORE_AGAIN else attempts.start_again
+    def _retry(self, attempts: Attempts, choice: RetryChoice) -> None:
+        attempt = attempts.restore_again if choice is RetryChoice.RESTORE_AGAIN else attempts.start_again
         started_at = time.monotonic()
         try:
             request = self.read_request()
@@ -86,15 +86,18 @@ class RetryPrompt:
         answer = answer_attempt(self.drill, outcome, len(attempts.cluster.managers), names)
         print("", *answer.format(Style.of_stdout()), sep="\n")
 
-    def _ask(self, attempts: Attempts) -> Choice:
-        obstacles = {Choice.RESTORE_AGAIN: attempts.why_no_new_restore, Choice.START_AGAIN: attempts.why_no_new_start}
-        offered = [each for each in Choice if not obstacles.get(each)]
+    def _ask(self, attempts: Attempts) -> RetryChoice:
+        obstacles = {
+            RetryChoice.RESTORE_AGAIN: attempts.why_no_new_restore,
+            RetryChoice.START_AGAIN: attempts.why_no_new_start,
+        }
+        offered = [each for each in RetryChoice if not obstacles.get(each)]
         self._show_menu(attempts, obstacles)
         while True:
             question = message("Choose {keys:,} (Enter finishes):", keys=[each.value for each in offered])
-            answer = read_answer(localized(question), self.minutes * 60) or Choice.FINISH
-            if answer in offered and (answer != Choice.NEW_LAB or self._are_files_valid()):
-                return Choice(answer)
+            answer = read_answer(localized(question), self.minutes * 60) or RetryChoice.FINISH
+            if answer in offered and (answer != RetryChoice.NEW_LAB or self._are_files_valid()):
+                return RetryChoice(answer)
 
     def _are_files_valid(self) -> bool:
         try:
@@ -104,7 +107,7 @@ class RetryPrompt:
             return False
         return True
 
-    def _show_menu(self, attempts: Attempts, obstacles: dict[Choice, Message]) -> None:
+    def _show_menu(self, attempts: Attempts, obstacles: dict[RetryChoice, Message]) -> None:
         lab = attempts.cluster.lab
         print()
         _show(message("The lab waits {minutes:g} minutes for each answer. To log in to a node:", minutes=self.minutes))
@@ -113,17 +116,17 @@ class RetryPrompt:
         _show(message("Edit your files, and then choose:"))
         for choice, title, effect in (
             (
-                Choice.RESTORE_AGAIN,
+                RetryChoice.RESTORE_AGAIN,
                 message("Restore again"),
                 message("for an edit to the restore; uses the same backup"),
             ),
             (
-                Choice.START_AGAIN,
+                RetryChoice.START_AGAIN,
                 message("Start again"),
                 message("for an edit to the backup or the stack; resets this lab"),
             ),
-            (Choice.NEW_LAB, message("New lab"), message("run the whole drill, for a new certificate")),
-            (Choice.FINISH, message("Finish"), message("keep the result of the first attempt")),
+            (RetryChoice.NEW_LAB, message("New lab"), message("run the whole drill, for a new certificate")),
+            (RetryChoice.FINISH, message("Finish"), message("keep the result of the first attempt")),
         ):
             if why := obstacles.get(choice):
                 print("  - ", localized(message("{choice} is not possible: {why}", choice=title, why=why)))

@@ -5,10 +5,10 @@ from collections.abc import Iterator, Sequence
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.commands.certify.faults.destinations import has_destination
 from swarmdrill._internal.judge.faults.names import Fault
-from swarmdrill._internal.pipeline.faults.destinations import has_destination
-from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
-from swarmdrill._internal.pipeline.request.faults import ALL_FAULTS, MIN_MANAGERS_FOR_ELECTION, select_applicable
+from swarmdrill._internal.request.drill_file import Drill, LoadedDrill
+from swarmdrill._internal.request.faults import ALL_FAULTS, MIN_MANAGERS_FOR_ELECTION, select_applicable
 
 _DESTINATION_FAULTS = (Fault.DESTINATION_FULL, Fault.DESTINATION_DOWN, Fault.BACKUP_DAMAGED)
 
@@ -32,7 +32,7 @@ def select_faults(
 
 def require_possible_faults(arguments: argparse.Namespace, drill: LoadedDrill, managers: int) -> None:
     """Raise UsageProblem for an invalid --fault, or for a change of leader in a lab that cannot elect another."""
-    if Fault.LEADER_CHANGED in select_faults(arguments, drill.drill, managers) and managers < MIN_MANAGERS_FOR_ELECTION:
+    if Fault.LEADER_CHANGED in select_faults(arguments, drill.spec, managers) and managers < MIN_MANAGERS_FOR_ELECTION:
         problem = message("{disaster} needs three managers or more", disaster=Fault.LEADER_CHANGED.value)
         raise UsageProblem(problem) if getattr(arguments, "fault", ()) else drill.file.error_at(("faults",), problem)
 

@@ -8,9 +8,9 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import process_environment
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
-from swarmdrill._internal.pipeline.stacks.file_servers import RemoteVolume, find_exposed_volumes
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.stacks.file_servers import RemoteVolume, find_exposed_volumes
 
 
 def confirm_test_storage(
@@ -20,7 +20,7 @@ def confirm_test_storage(
 
     Without a terminal, and in CI, the preflight's warning is all. `--quiet` discards stdout, so this uses stderr.
     """
-    volumes = find_exposed_volumes(drill.drill.lab, stacks)
+    volumes = find_exposed_volumes(drill.spec.lab, stacks)
     servers = sorted({each.server for each in volumes if each not in confirmed})
     if servers and sys.stdin and sys.stdin.isatty() and sys.stderr.isatty() and not process_environment().get("CI"):
         termios.tcflush(sys.stdin, termios.TCIFLUSH)

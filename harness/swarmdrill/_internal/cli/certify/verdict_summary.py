@@ -14,8 +14,8 @@ from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
 from swarmdrill._internal.commands.certify.certificate.summary import below_verdict
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline.preflight import Preflight
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
+from swarmdrill._internal.preflight.checks import Preflight
+from swarmdrill._internal.request.drill_file import DisasterName
 
 
 def summarize_certificate(

@@ -15,7 +15,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.option_types import add_option, add_path
 from swarmdrill._internal.commands.certify.certificate import default_key, files
 from swarmdrill._internal.judge import recording
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

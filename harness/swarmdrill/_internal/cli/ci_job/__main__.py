@@ -17,7 +17,7 @@ from swarmdrill._internal.cli.shared_options import extract_language_option
 from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.host.saved_images import explain_missing_layers
 from swarmdrill._internal.lab.servers import s3
-from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS, pinned_tag
+from swarmdrill._internal.request.stacks.images import TRANSFER_TIMEOUT_SECONDS, pinned_tag
 
 # The `s3` extra: a conda client that downloads the lab's S3 server. It is too large to install in every job.
 _CONDA_CLIENT = "py-rattler==0.30.0"

@@ -11,7 +11,7 @@ from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.host.saved_images import require_all_layers
 from swarmdrill._internal.lab.machines.build import releases
-from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS
+from swarmdrill._internal.request.stacks.images import TRANSFER_TIMEOUT_SECONDS
 
 # An older cache is discarded, so that nodes get Debian's updates and unused images do not pile up.
 MAX_AGE = timedelta(days=30)

@@ -15,22 +15,22 @@ from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.settings import Settings, ini_lookup, process_environment
 from swarmdrill._internal.cli import batches, shared_options
-from swarmdrill._internal.cli.backups import verify
 from swarmdrill._internal.cli.certify import certify
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings
-from swarmdrill._internal.cli.upgrades import upgrade
-from swarmdrill._internal.cli.upgrades.options import load_upgrade_drill
+from swarmdrill._internal.cli.upgrade import upgrade
+from swarmdrill._internal.cli.upgrade.options import load_upgrade_drill
+from swarmdrill._internal.cli.verify import verify
 from swarmdrill._internal.host.host import this_host
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill, read_drill
-from swarmdrill._internal.pipeline.request.variables import find_uses
-from swarmdrill._internal.pipeline.stacks.images import (
+from swarmdrill._internal.request.drill_file import LoadedDrill, read_drill
+from swarmdrill._internal.request.stacks.images import (
     ImageSources,
     Source,
     canonical_image,
     has_only_built_in_stacks,
     read_archived_volume_paths,
 )
-from swarmdrill._internal.pipeline.stacks.loading import load_stack
+from swarmdrill._internal.request.stacks.loading import load_stack
+from swarmdrill._internal.request.variables import find_uses
 
 _SOURCES_OUTSIDE_THE_LAB = (Source.REGISTRY, Source.HOST, Source.BUILT_IN, Source.MISSING)
 _COMMAND_MODULES = {"certify": certify, "upgrade": upgrade, "verify": verify}
@@ -58,14 +58,14 @@ class JobRequirements:
         stack_file = vars(self._arguments).get("stack")
         names = _read_variables(Path(stack_file)) if stack_file else set()
         for loaded in self._drills:
-            paths = (path for stack in loaded.drill.all_stacks for path in (stack.file, *stack.overrides))
+            paths = (path for stack in loaded.spec.all_stacks for path in (stack.file, *stack.overrides))
             for path in paths:
-                names |= _read_variables(loaded.resolve_path(path)) - loaded.drill.variables.keys()
+                names |= _read_variables(loaded.resolve_path(path)) - loaded.spec.variables.keys()
         return names
 
     def password_variables(self) -> set[str]:
         """Return the names of the variables with registry passwords, and those that `--env` passes to the steps."""
-        logins = {login.password_env for loaded in self._drills for login in loaded.drill.logins}
+        logins = {login.password_env for loaded in self._drills for login in loaded.spec.logins}
         return logins | set(vars(self._arguments).get("env", ()))
 
     def images(self) -> set[str]:
@@ -79,7 +79,7 @@ class JobRequirements:
         return names
 
     def needs_s3_server(self) -> bool:
-        return any(each.drill.servers.s3 for each in self._drills)
+        return any(each.spec.servers.s3 for each in self._drills)
 
     def _deploys_stacks(self) -> bool:
         """Whether the command needs the stacks' images. `upgrade` does only with --from (`before`) or --pair."""
@@ -101,12 +101,12 @@ class JobRequirements:
         if has_only_built_in_stacks(loaded) and not settings.registry and not loaded.image_names:
             return
         archived = {name for each in loaded.image_archives for name in read_archived_volume_paths(each) or ()}
-        use_stand_ins = self._command == "certify" and (self._arguments.stand_in or loaded.drill.lab.stand_in)
+        use_stand_ins = self._command == "certify" and (self._arguments.stand_in or loaded.spec.lab.stand_in)
         sources = ImageSources(archived, this_host(), settings.registry, use_stand_ins, named=loaded.image_names)
         for name in loaded.image_names:
             if sources.source_of(name) in _SOURCES_OUTSIDE_THE_LAB:
                 yield canonical_image(name)
-        for entry in loaded.drill.all_stacks:
+        for entry in loaded.spec.all_stacks:
             for service in load_stack(loaded, entry, process_environment()).services.values():
                 image = str(service.get("image") or "")
                 if image and sources.source_of(image) in _SOURCES_OUTSIDE_THE_LAB:

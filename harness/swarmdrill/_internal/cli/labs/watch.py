@@ -14,8 +14,8 @@ from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.cli import screens
 from swarmdrill._internal.lab.machines.lab import Lab, running_lab
 from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.observe.node_status import NodePoller
 from swarmdrill._internal.training.board.board import Board
-from swarmdrill._internal.training.board.node_status import NodePoller
 
 REFRESH_SECONDS = 2.0
 SSH_FAILURE_STATUS = 255  # ssh's exit status if it cannot connect

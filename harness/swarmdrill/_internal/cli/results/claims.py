@@ -1,25 +1,22 @@
-"""Summarize each claim's evidence as HTML, JSON and Markdown (`swarmdrill claims`). A claim is a statement about Docker
+"""Summarize each claim's evidence as HTML and JSON (`swarmdrill claims`). A claim is a statement about Docker
 that scenarios test. A `Matrix` has a row of results per claim, and `Matrix.ledger` lists all stored runs.
 """
 
 import argparse
 from pathlib import Path
 
-from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import PROCEDURES, Settings
-from swarmdrill._internal.cli.option_types import add_flag, add_path
+from swarmdrill._internal.cli.option_types import add_path
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
 from swarmdrill._internal.reports import owned_files
-from swarmdrill._internal.reports.claims import html, json, labels, runs, summary, track_record
+from swarmdrill._internal.reports.claims import html, json, labels, runs
 from swarmdrill._internal.reports.claims.plurals import pluralize
-from swarmdrill._internal.reports.results import scenario_durations, store
-from swarmdrill._internal.reports.results.ledger import current_records
+from swarmdrill._internal.reports.results import store
 from swarmdrill._internal.reports.results.matrix import Matrix
 from swarmdrill._internal.reports.results.store import load_matrix
-from swarmdrill._internal.training.demo import frequencies
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -28,31 +25,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_path(parser, "--results", "DIR", results_help, action="append")
     add_path(parser, "--out", "DIR", message("output directory (default: claims/ in the reports directory)"))
-    help_text = message("also regenerate the project's claims summary and scenario durations from docs/results")
-    add_flag(parser, "--docs", help_text)
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> None:
-    """Write the page, the JSON and with `--docs` the documentation; print their paths and any unexpected results."""
+    """Write the page and the JSON, and print their paths and any unexpected results."""
     if missing := [directory for directory in arguments.results or () if not directory.is_dir()]:
         raise UsageProblem(message("--results {missing}: there is no such directory", missing=missing[0]))
-    if arguments.docs and settings.claims is not None:
-        raise UsageProblem(message("--docs covers only the built-in claims: remove --claims"))
-    if arguments.docs and locations.CHECKOUT is None:
-        raise UsageProblem(message("--docs works only in a checkout of swarmdrill"))
     matrix = load_matrix(arguments.results or [store.COMMITTED_RUNS, settings.stored_runs], settings.procedure)
     output_dir = arguments.out or settings.reports_dir / "claims"
     owned_files.require_own_claims(output_dir)
     paths = [_write(output_dir / "index.html", html.as_html(matrix))]
     paths.append(_write(output_dir / "claims.json", json.as_json(matrix)))
-    if arguments.docs:
-        committed = load_matrix([store.COMMITTED_RUNS])
-        paths += [
-            _write(store.DOCS / "claims.md", summary.as_markdown(committed)),
-            _write(store.DOCS / "track-record.md", track_record.as_markdown(committed)),
-            _write(scenario_durations.DURATIONS_FILE, scenario_durations.generate_durations_json(store.COMMITTED_RUNS)),
-            _write(frequencies.FREQUENCIES_FILE, frequencies.frequencies_as_json(current_records(committed.ledger))),
-        ]
     if settings.procedure != PROCEDURES[0]:  # the first is the default
         print_message(message("results for the procedure {procedure}", procedure=settings.procedure))
     if left_out := runs.describe_other_procedures(matrix.ledger, matrix.procedure):

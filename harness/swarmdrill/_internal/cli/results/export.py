@@ -9,7 +9,7 @@ from swarmdrill._internal.cli.option_types import add_flag, add_path
 from swarmdrill._internal.cli.printing import print_message
 from swarmdrill._internal.reports import attempts
 from swarmdrill._internal.reports.export import archives
-from swarmdrill._internal.reports.fleet import shard_files
+from swarmdrill._internal.reports.shards import shard_files
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -12,7 +12,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.option_types import add_option, add_path
 from swarmdrill._internal.cli.printing import print_message
 from swarmdrill._internal.reports import owned_files
-from swarmdrill._internal.reports.fleet.history import grid, html, index, json_report
+from swarmdrill._internal.reports.history import grid, html, index, json_report
 
 MAX_PRINTED_LINES = 10  # of changes, and of lab failures; the page has all of them
 

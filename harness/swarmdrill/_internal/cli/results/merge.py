@@ -15,7 +15,7 @@ from swarmdrill._internal.cli.option_types import add_path
 from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.reports import attempts, markdown, summary
 from swarmdrill._internal.reports.allure import page as allure_page
-from swarmdrill._internal.reports.fleet import batch, merged_batch, merged_files, merging
+from swarmdrill._internal.reports.shards import batch, merged_batch, merged_files, merging
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -26,7 +26,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.pytest_isolation import hiding_pytest_variables
 from swarmdrill._internal.cli.scenarios.arguments import pytest_arguments
-from swarmdrill._internal.cli.scenarios.drill import ExitStatusPlugin
+from swarmdrill._internal.cli.scenarios.scenarios import ExitStatusPlugin
 from swarmdrill._internal.reports.console import REPORTER_PLUGIN
 from swarmdrill._internal.reports.timeline.scenes import MachineStates, ScenarioTimeline
 

@@ -3,14 +3,14 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from swarmdrill._internal.commands.certify.advice.shares import advise_on_shares
 from swarmdrill._internal.commands.certify.lost_files import has_file_losses, trace_lost_files
 from swarmdrill._internal.commands.certify.volume_holders import name_volume_holders
 from swarmdrill._internal.commands.certify.volume_options import name_lost_options
+from swarmdrill._internal.data.share_loss import find_lost_backups
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS
 from swarmdrill._internal.judge.reasons import AtFault, Cause, Reason, Severity
+from swarmdrill._internal.pipeline.advice.shares import advise_on_shares
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.data.share_loss import find_lost_backups
 
 
 def assign_blame(findings: Sequence[Reason], context: DrillContext, *, is_conclusive: bool) -> list[Reason]:
@@ -37,7 +37,7 @@ def _trace_file_losses(findings: list[Reason], context: DrillContext) -> list[Re
         stores = context.data_tracker.read_store_checksums()
     except FileNotFoundError:  # the last scan failed, after it had deleted the previous one's manifests
         return findings
-    return [*trace_lost_files(findings, stores, backups, is_whole_backup=not context.drill.servers.endpoints)]
+    return [*trace_lost_files(findings, stores, backups, is_whole_backup=not context.spec.servers.endpoints)]
 
 
 def _evident_fault(finding: Reason) -> AtFault:

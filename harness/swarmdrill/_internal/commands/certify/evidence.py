@@ -11,14 +11,14 @@ from swarmdrill._internal.backup.raft.elections import parse_start_positions
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.certify.engine_crashes import describe_crashes
+from swarmdrill._internal.execution.docker_failures import EngineLog
+from swarmdrill._internal.execution.roles import read_manager_views
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.views import describe_members
 from swarmdrill._internal.observe.observer import read_node_ids
-from swarmdrill._internal.pipeline.backups import backup_checks
+from swarmdrill._internal.pipeline import backup_checks
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.docker_failures import EngineLog
-from swarmdrill._internal.pipeline.execution.roles import read_manager_views
 
 MAX_EVIDENCE_LINES = 20
 _FATAL_LINE = re.compile("level=(panic|fatal)|swarm component could not be started")

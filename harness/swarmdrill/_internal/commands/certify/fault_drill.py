@@ -15,8 +15,23 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message, summarize_error
-from swarmdrill._internal.commands.certify.advice.diagnosis import read_commands
-from swarmdrill._internal.commands.certify.advice.faults import add_fault_advice, add_faultless_advice
+from swarmdrill._internal.commands.certify.faults import (
+    leader_fault,
+    outage_faults,
+    share_fault,
+    storage_faults,
+    watcher,
+)
+from swarmdrill._internal.commands.certify.faults.backup_files import choose_files_to_damage
+from swarmdrill._internal.commands.certify.faults.backups import BackupRunner, GoodBackup, PendingRestore, SwarmContents
+from swarmdrill._internal.commands.certify.faults.destinations import S3_MIRROR, Destinations, StoredFile
+from swarmdrill._internal.commands.certify.faults.injection import CannotInject, Injector, NotApplicable
+from swarmdrill._internal.commands.certify.faults.outcome import FaultOutcome, FaultReport
+from swarmdrill._internal.commands.certify.faults.repair import Operator
+from swarmdrill._internal.commands.certify.faults.restores import RestoreRunner
+from swarmdrill._internal.data.databases.discovery import entries_by_name
+from swarmdrill._internal.data.databases.interference import require_steps_unaffected_by_writer
+from swarmdrill._internal.execution import network, servers
 from swarmdrill._internal.judge.database_results import list_delays, list_ignored
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
@@ -34,27 +49,18 @@ from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
+from swarmdrill._internal.pipeline.advice.diagnosis import read_commands
+from swarmdrill._internal.pipeline.advice.faults import add_fault_advice, add_faultless_advice
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
-from swarmdrill._internal.pipeline.data.databases.discovery import entries_by_name
-from swarmdrill._internal.pipeline.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.pipeline.deploy import deploy_workload
 from swarmdrill._internal.pipeline.deployed_checks import require_running_service
-from swarmdrill._internal.pipeline.execution import network, servers
-from swarmdrill._internal.pipeline.faults import leader_fault, outage_faults, share_fault, storage_faults, watcher
-from swarmdrill._internal.pipeline.faults.backup_files import choose_files_to_damage
-from swarmdrill._internal.pipeline.faults.backups import BackupRunner, GoodBackup, PendingRestore, SwarmContents
-from swarmdrill._internal.pipeline.faults.destinations import S3_MIRROR, Destinations, StoredFile
-from swarmdrill._internal.pipeline.faults.injection import CannotInject, Injector, NotApplicable
-from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultReport
-from swarmdrill._internal.pipeline.faults.repair import Operator
-from swarmdrill._internal.pipeline.faults.restores import RestoreRunner
 from swarmdrill._internal.pipeline.history import add_snapshot
 from swarmdrill._internal.pipeline.proof_rule import assess_proof
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
-from swarmdrill._internal.pipeline.request.faults import includes_all
-from swarmdrill._internal.pipeline.share_checks import describe_storage
-from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
+from swarmdrill._internal.preflight.share_checks import describe_storage
+from swarmdrill._internal.request.drill_file import Disaster, DisasterName
+from swarmdrill._internal.request.faults import includes_all
+from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
 
 _SIGNAL_BY_FAULT = {Fault.INTERRUPTED: signal.SIGTERM, Fault.KILLED: signal.SIGKILL}
 # Only a second backup prunes old ones, shows the size of an incremental one, and leaves an older one to fall back on.
@@ -96,10 +102,10 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     skip_reason = drill.stop_reason if drill and drill.stop_reason else _NOT_REACHED
     skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested_faults]
     trials = (*recording.trials, *skipped)
-    is_strict = context.drill.strict and not context.drill.requires_proof
+    is_strict = context.spec.strict and not context.spec.requires_proof
     recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=is_strict)
     supplies = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
-    assumptions = (*describe_guessed_roles(context.drill, request.stacks), *supplies, *context.traffic.assumptions)
+    assumptions = (*describe_guessed_roles(context.spec, request.stacks), *supplies, *context.traffic.assumptions)
     assumptions += tuple(describe_storage(context.declared, context.cluster))
     if recording.final_restore:
         checkpoints = [*recording.final_restore.contents.values()]
@@ -107,7 +113,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     compared = (each for trial in trials if trial.restore for each in trial.restore.contents.values())
     final = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     missing_proof, untested = assess_proof(context.declared, [final] if final else [], compared)
-    if context.drill.data.traffic and not request.disasters:
+    if context.spec.data.traffic and not request.disasters:
         assumptions += (message("assumes that the traffic works after a restore; a run without --fault tests that"),)
     judgement = judge_faults(recording)
     is_untested = _are_chosen_by_name(request.faults) and all(each.skipped for each in trials)
@@ -182,7 +188,7 @@ class _FaultDrill:
         self._last_restore: RestoreObservation | None = None
         # The lab changes the swarm's state and the listed data before each backup, but never the registry. Without
         # `data.change` steps, a second backup of a registry may have nothing to write, and is not to blame for it.
-        self._is_registry_static = disaster is Disaster.REGISTRY_LOST and not deployment.context.drill.data.change
+        self._is_registry_static = disaster is Disaster.REGISTRY_LOST and not deployment.context.spec.data.change
 
     def run(self) -> None:
         context = self._deployment.context
@@ -255,7 +261,7 @@ class _FaultDrill:
         return watcher.plan_signals(deployment, destinations, self._backups.triggers, _SIGNAL_BY_FAULT[fault])
 
     def _reject_python_procedure(self) -> None:
-        if self._deployment.context.drill.procedure:
+        if self._deployment.context.spec.procedure:
             raise NotApplicable(message("Faults need backup and restore steps, not a Python class"))
 
     def _test_backup_under(self, fault: Fault) -> None:

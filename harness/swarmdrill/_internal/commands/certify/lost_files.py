@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import IO
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
+from swarmdrill._internal.data.manifests import StoreChecksums
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.pipeline.backups.transfer import MachineBackup
-from swarmdrill._internal.pipeline.data.manifests import StoreChecksums
+from swarmdrill._internal.pipeline.backup_transfer import MachineBackup
 
 _FILE_LOSSES = (Cause.DATA_EMPTY, Cause.DATA_MISSING, Cause.DATA_TRUNCATED, Cause.DATA_STALE)
 _HOLDS_NO_VOLUME = re.compile(

@@ -7,7 +7,7 @@ from swarmdrill._internal.judge.data import files_in_use
 from swarmdrill._internal.judge.database_results import account_for_rows
 from swarmdrill._internal.judge.databases import compare_databases
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.pipeline.request.drill_file import Data
+from swarmdrill._internal.request.drill_file import Data
 
 
 def describe_missing_seed(data: Data, checkpoints: Sequence[Checkpoint]) -> Iterator[Message]:

@@ -9,14 +9,19 @@ from functools import partial
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import Message, message, summarize_error
-from swarmdrill._internal.commands.certify.advice.diagnosis import add_advice, read_commands
-from swarmdrill._internal.commands.certify.advice.volume_names import advise_on_volume_names, list_volumes
 from swarmdrill._internal.commands.certify.blame import assign_blame
 from swarmdrill._internal.commands.certify.course import record_course
 from swarmdrill._internal.commands.certify.empty_stores import list_empty_stores
 from swarmdrill._internal.commands.certify.evidence import EvidenceCollector
 from swarmdrill._internal.commands.certify.missing_seed import describe_missing_seed
 from swarmdrill._internal.commands.certify.step_errors import collect_step_errors
+from swarmdrill._internal.data.databases.discovery import entries_by_name
+from swarmdrill._internal.data.inventory import find_objects_only_in_state
+from swarmdrill._internal.execution import servers
+from swarmdrill._internal.execution.docker_failures import read_engine_logs
+from swarmdrill._internal.execution.health import read_drill_health
+from swarmdrill._internal.execution.roles import current_leader
+from swarmdrill._internal.execution.supplied_images import find_replaced_images
 from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth, find_culprit
 from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
 from swarmdrill._internal.judge.data import DATA_CAUSES
@@ -43,35 +48,29 @@ from swarmdrill._internal.judge.store_notes import describe_deciding_queries
 from swarmdrill._internal.judge.takeover import NOT_REPEATABLE, find_retired_workers
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline import measure, restore
-from swarmdrill._internal.pipeline.accept_rules import accepted_changes
-from swarmdrill._internal.pipeline.backup import checking_backups, run_backup
-from swarmdrill._internal.pipeline.backups import backup_checks
-from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
+from swarmdrill._internal.pipeline import backup_checks, recovery_objectives, restore_stage
+from swarmdrill._internal.pipeline.advice.diagnosis import add_advice, read_commands
+from swarmdrill._internal.pipeline.advice.volume_names import advise_on_volume_names, list_volumes
+from swarmdrill._internal.pipeline.backup_stage import checking_backups, run_backup
+from swarmdrill._internal.pipeline.backup_transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest, Journal
 from swarmdrill._internal.pipeline.control.lab_copy import take_lab_copy
 from swarmdrill._internal.pipeline.control.request import ControlRequest, NoValidControl, judge_by_control
-from swarmdrill._internal.pipeline.data.databases.discovery import entries_by_name
-from swarmdrill._internal.pipeline.data.inventory import find_objects_only_in_state
 from swarmdrill._internal.pipeline.deploy import deploy_workload
 from swarmdrill._internal.pipeline.deployed_checks import require_running_service
-from swarmdrill._internal.pipeline.docker_failures import read_engine_logs
-from swarmdrill._internal.pipeline.execution import servers
-from swarmdrill._internal.pipeline.execution.disasters import DisasterTarget, cause_disaster
-from swarmdrill._internal.pipeline.execution.roles import current_leader
-from swarmdrill._internal.pipeline.execution.supplied_images import find_replaced_images
-from swarmdrill._internal.pipeline.health import read_drill_health
+from swarmdrill._internal.pipeline.disasters import DisasterTarget, cause_disaster
 from swarmdrill._internal.pipeline.history import add_snapshot
 from swarmdrill._internal.pipeline.next_start import add_next_start
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
 from swarmdrill._internal.pipeline.proof_rule import assess_proof
 from swarmdrill._internal.pipeline.recovery import list_not_checked
-from swarmdrill._internal.pipeline.request.disaster_traits import DataImpact, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.pipeline.share_checks import describe_storage
-from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 from swarmdrill._internal.pipeline.task_stops import checking_task_stops
+from swarmdrill._internal.preflight.share_checks import describe_storage
+from swarmdrill._internal.request.accept_rules import accepted_changes
+from swarmdrill._internal.request.disaster_traits import DataImpact, traits_of
+from swarmdrill._internal.request.drill_file import DisasterName
+from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
 
 CANARY_WRITE_SECONDS = 30
 
@@ -82,7 +81,7 @@ class CausedDisaster:
 
     deployment: Deployment
     disaster: DisasterName
-    restore_point: restore.RestorePoint
+    restore_point: restore_stage.RestorePoint
     began_at: float
     engine_activity: backup_checks.EngineActivity
     round_number: int
@@ -199,7 +198,7 @@ def _destroy_and_restore(progress: _Progress, disaster: DisasterName) -> None:
     with checking_backups(context, progress.engine_activity):  # inspects the backup's files while the block runs
         context.traffic.stop(context.roles)
         _wait_for_canary_write(context)
-        restore_point = restore.read_restore_point(deployment)  # what the restore must bring back
+        restore_point = restore_stage.read_restore_point(deployment)  # what the restore must bring back
         context.data_tracker.databases.stop_writers(context.cluster)
         disaster_began_at = time.time()  # the measurements of the backups end here, before the copy stops the tasks
         take_lab_copy(context)
@@ -239,7 +238,7 @@ def _restore_and_check(progress: _Progress, caused: CausedDisaster) -> None:
 def _run_further_rounds(progress: _Progress, disaster: DisasterName) -> None:
     """Back up the restored swarm and restore it again, until the drill's `rounds` are done or one has failed."""
     context, journal = progress.deployment.context, progress.deployment.context.journal
-    for number in range(2, context.drill.rounds + 1):
+    for number in range(2, context.spec.rounds + 1):
         if without_warnings(journal.findings) or journal.unknown_causes:
             return
         first_index = len(journal.findings)
@@ -304,23 +303,23 @@ def _wait_for_canary_write(context: DrillContext) -> None:
     context.cluster.wait(what, partial(context.monitor.poll_write_since, since), seconds=CANARY_WRITE_SECONDS)
 
 
-def _cause_disaster(context: DrillContext, disaster: DisasterName, restore_point: restore.RestorePoint) -> None:
-    registry = servers.registry_of(context.drill, context.roles.client)
+def _cause_disaster(context: DrillContext, disaster: DisasterName, restore_point: restore_stage.RestorePoint) -> None:
+    registry = servers.registry_of(context.spec, context.roles.client)
     stack_names = tuple(context.request.stacks)
-    victim = context.drill.victims.get(disaster, "")
+    victim = context.spec.victims.get(disaster, "")
     target = DisasterTarget(context.roles, stack_names, restore_point.state, context.data_tracker, registry, victim)
     context.assign_roles(cause_disaster(disaster, target))  # the disaster may have replaced machines
     context.journal.lost_machines.update(context.roles.lost_names)
 
 
 def _restore(
-    deployment: Deployment, disaster: DisasterName, restore_point: restore.RestorePoint
-) -> restore.RestoreResult:
-    reported = restore.failure_keys_blamed_on_backups(deployment.context.journal)  # not to be reported again
+    deployment: Deployment, disaster: DisasterName, restore_point: restore_stage.RestorePoint
+) -> restore_stage.RestoreResult:
+    reported = restore_stage.failure_keys_blamed_on_backups(deployment.context.journal)  # not to be reported again
     traits = traits_of(disaster)
     # An abrupt stop cannot harm tasks that have no data left.
     with nullcontext() if traits.data is DataImpact.ALL_LOST else checking_task_stops(deployment, "restore"):
-        return restore.run_restore(
+        return restore_stage.run_restore(
             deployment,
             restore_point,
             managers_run_newer_state=traits.leaves_newer_state,
@@ -336,15 +335,15 @@ def _note_replaced_images(deployment: Deployment) -> None:
 
 
 def _measure_and_check_targets(
-    deployment: Deployment, restore_result: restore.RestoreResult, disaster_began_at: float
+    deployment: Deployment, restore_result: restore_stage.RestoreResult, disaster_began_at: float
 ) -> Costs:
     monitor, journal = deployment.context.monitor, deployment.context.journal
     required_responses = deployment.required_responses  # how many nodes must answer each probe
     times = journal.recovery_times[-1]  # the restore's start (`began`) and its phases (`spans`)
     monitor.sample_tasks()
     required_now = times.required_responses or required_responses
-    times.spans = measure.time_recovery_phases(monitor, times.spans, times.began, required_now)
-    measurements = measure.measure_costs(
+    times.spans = recovery_objectives.time_recovery_phases(monitor, times.spans, times.began, required_now)
+    measurements = recovery_objectives.measure_costs(
         monitor,
         journal.backups,
         times,
@@ -353,7 +352,7 @@ def _measure_and_check_targets(
         restore_result.surviving_writes,
         lab_work_times=journal.snapshot_times,
     )
-    journal.findings += measure.find_missed_targets(measurements, deployment.context.drill.targets)
+    journal.findings += recovery_objectives.find_missed_targets(measurements, deployment.context.spec.targets)
     return replace(measurements, after_backup=max(journal.disruptions, key=lambda each: each.seconds, default=None))
 
 
@@ -394,7 +393,7 @@ def find_unknown_causes(
     if failure_causes or context.journal.unknown_causes or health.servers:  # `servers`: problems of the lab's servers
         yield from find_culprit(failure_causes, health).explanation  # the lab's or Docker's part in it, if any
     else:
-        yield from measure.find_undecided_targets(measurements, context.drill.targets)
+        yield from recovery_objectives.find_undecided_targets(measurements, context.spec.targets)
     # A missed time target alone may be a measuring error, because a busy host sends the probes late.
     if failure_causes == {Cause.TARGET_MISSED} and not _is_target_clearly_missed(context, measurements):
         yield message("The host was too busy to send probes on time, so it is unknown whether the target was met")
@@ -404,10 +403,10 @@ def _is_target_clearly_missed(context: DrillContext, measurements: Costs) -> boo
     """Whether the RTO or outage target is still missed after adding the longest delay in sending a probe request."""
     samples_by_probe = context.monitor.samples_until(time.time()).values()
     max_delay = max((each.delay_seconds for samples in samples_by_probe for each in samples), default=0.0)
-    targets = context.drill.targets
+    targets = context.spec.targets
     probe_targets = {"rto": targets.rto, "service_outage": targets.service_outage}
     relaxed_targets = {name: seconds + max_delay for name, seconds in probe_targets.items() if seconds is not None}
-    missed_targets = measure.find_missed_targets(measurements, targets.model_copy(update=relaxed_targets))
+    missed_targets = recovery_objectives.find_missed_targets(measurements, targets.model_copy(update=relaxed_targets))
     return next(missed_targets, None) is not None
 
 
@@ -499,19 +498,19 @@ def _build_outcome(
         remarks=(
             *dict.fromkeys(context.step_runner.remarks),
             *describe_deciding_queries(checkpoints),
-            *describe_missing_seed(context.drill.data, checkpoints),
+            *describe_missing_seed(context.spec.data, checkpoints),
         ),
         artifacts=dict(_archive_digests(journal.backups)) or None,
         seconds=round(seconds, 1),
         images=dict(deployment.image_ids) or None,
-        not_checked=[*list_not_checked(checkpoints), *accepted_changes(context.drill)],
+        not_checked=[*list_not_checked(checkpoints), *accepted_changes(context.spec)],
         unknown_causes=tuple(dict.fromkeys(doubts)),
         services=checkpoints[-1].service_task_counts() if checkpoints else (),
         nodes=checkpoints[-1].node_statuses() if checkpoints else (),
         recording=Recording(tuple(checkpoints), health, backup_flaws=backup_flaws).dump(),
         coverage=tuple(build_coverage_table(checkpoints)),
         only_in_state=tuple(find_objects_only_in_state(deployment.baseline.state, context.request.stacks)),
-        assumptions=(*describe_guessed_roles(context.drill, context.request.stacks), *journal.assumptions),
+        assumptions=(*describe_guessed_roles(context.spec, context.request.stacks), *journal.assumptions),
         unproven=tuple(each.subject for each in unproven),
         databases=tuple(summarize_databases(checkpoints)),
         course=journal.course,

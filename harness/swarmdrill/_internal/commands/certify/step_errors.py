@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from swarmdrill._internal.execution.error_lines import is_harmless
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
-from swarmdrill._internal.pipeline.execution.error_lines import is_harmless
-from swarmdrill._internal.pipeline.execution.steps import StepRun
 from swarmdrill._internal.pipeline.outcome import StepErrors
 
 MAX_STEPS = 4

@@ -9,11 +9,11 @@ from typing import Any
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.data.containers import VOLUMES
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.pipeline.data.containers import VOLUMES
 
 
 def name_lost_options(findings: Sequence[Reason], stores: Sequence[Store], cluster: Cluster) -> Iterator[Reason]:

@@ -9,12 +9,12 @@ from swarmdrill._internal.base.messages import Message, join_messages, message, 
 from swarmdrill._internal.commands.upgrade import load
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
 from swarmdrill._internal.commands.upgrade.outcome import UpgradeStep
+from swarmdrill._internal.execution.health import find_overloaded_machines, read_drill_health, require_healthy_lab
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.attribution import TIMEOUT_CAUSES, find_culprit, is_timeout, timeout_finding
 from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import Deployment
-from swarmdrill._internal.pipeline.execution.steps import StepRun
-from swarmdrill._internal.pipeline.health import find_overloaded_machines, read_drill_health, require_healthy_lab
 
 # A failed backup or restore step may be a timeout too, of the user's script or of the Docker client.
 _MAY_BE_TIMEOUTS = {*TIMEOUT_CAUSES, Cause.STEP_FAILED}

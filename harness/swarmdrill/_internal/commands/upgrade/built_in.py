@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill, read_drill
+from swarmdrill._internal.request.drill_file import LoadedDrill, read_drill
 
 
 def read_built_in_drill() -> LoadedDrill:

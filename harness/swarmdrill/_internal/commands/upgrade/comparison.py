@@ -11,6 +11,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.base.waiting import Done
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import list_cluster_volume_names
+from swarmdrill._internal.execution.roles import wait_for_members, working_manager
 from swarmdrill._internal.judge.attribution import difference_finding
 from swarmdrill._internal.judge.checks import WORKLOAD_CHECKS, Check
 from swarmdrill._internal.judge.objects import find_new_members, find_rotated_credentials
@@ -25,7 +26,6 @@ from swarmdrill._internal.observe.observer import read_user_objects
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.observe.state import ClusterState
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
-from swarmdrill._internal.pipeline.execution.roles import wait_for_members, working_manager
 from swarmdrill._internal.pipeline.monitoring.monitor import OWN_NAME_PREFIX
 from swarmdrill._internal.pipeline.recovery import check_recovery, create_observer
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes

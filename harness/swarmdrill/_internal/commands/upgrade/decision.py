@@ -29,6 +29,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 )
 from swarmdrill._internal.commands.upgrade.preflight.checks import FROM_VERSION_CHECK_ID, CheckResult
 from swarmdrill._internal.commands.upgrade.request import Depth
+from swarmdrill._internal.execution.docker_failures import is_secrets_remount_race
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
 from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.consequences import can_lead_to
@@ -39,7 +40,6 @@ from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.wording import collect_advice
 from swarmdrill._internal.lab.machines import daemon_json
-from swarmdrill._internal.pipeline.docker_failures import is_secrets_remount_race
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 
 _CONCLUSIVE_CAUSES = {"members-changed", *DATA_CAUSES}  # an overloaded host cannot explain these

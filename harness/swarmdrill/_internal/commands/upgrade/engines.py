@@ -13,6 +13,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsagePr
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, summarize_error
 from swarmdrill._internal.commands.upgrade.comparison import wait_for_workload
 from swarmdrill._internal.commands.upgrade.images import ImageTracker
+from swarmdrill._internal.execution import provisioning
 from swarmdrill._internal.host.tools import parse_version
 from swarmdrill._internal.lab.faults.engines import DAEMON_FILE
 from swarmdrill._internal.lab.machines import registry
@@ -26,9 +27,8 @@ from swarmdrill._internal.members import autolock, upgrade
 from swarmdrill._internal.observe import heartbeat_race
 from swarmdrill._internal.observe.engine_state import dockerd_pids
 from swarmdrill._internal.observe.leadership import LeaderWatch
-from swarmdrill._internal.pipeline.backups import transfer
+from swarmdrill._internal.pipeline import backup_transfer
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
-from swarmdrill._internal.pipeline.execution import provisioning
 
 # Directories that survive a node replacement, in addition to the data root.
 KEPT_DIRECTORIES = ("/srv", "/opt", "/home", "/var/backups")
@@ -290,12 +290,14 @@ class DockerInstaller:
         except UsageProblem as problem:  # the user's targets were checked at the start, so blame the lab for a rollback
             raise LabBroken(problem.message) from None
         paths = self._list_paths_to_preserve(machines)
-        saved_files = transfer.download(machines, paths, self.cluster.lab.directory / "beside", preexisting_files={})
+        saved_files = backup_transfer.download(
+            machines, paths, self.cluster.lab.directory / "beside", preexisting_files={}
+        )
         self.engine_by_node |= {each.name: engine for each in machines}
         try:
             upgrade.change_engine(self.cluster, machines, self.build_of(engine))
         finally:  # the nodes need their files even if the new engine did not start
-            self.cluster.on_each(lambda each: transfer.upload(each, saved_files[each.name], paths), machines)
+            self.cluster.on_each(lambda each: backup_transfer.upload(each, saved_files[each.name], paths), machines)
             if self.image_tracker:  # before provisioning, whose steps may load images
                 self.image_tracker.note_engine_change(machines)
             # Provision without images: the node has kept its data root, and its engine may not be running.

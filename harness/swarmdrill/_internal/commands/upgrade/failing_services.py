@@ -6,11 +6,11 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
 from swarmdrill._internal.commands.upgrade.restored.specs import image_name
+from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.services import fails_to_start, task_error
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
-from swarmdrill._internal.pipeline.health import require_healthy_lab
 
 
 def find_startup_errors(deployment: Deployment, *, is_swarm_copy: bool) -> dict[str, str]:

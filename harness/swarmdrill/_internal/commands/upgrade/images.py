@@ -11,13 +11,13 @@ from swarmdrill._internal.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.commands.upgrade.outcome import MissingImage
 from swarmdrill._internal.commands.verify.images import load_archives
+from swarmdrill._internal.execution.prerequisites import LOAD_SECONDS, load_images_and_volumes
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
 from swarmdrill._internal.lab.swarm.engine import SOCKET
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.execution.prerequisites import LOAD_SECONDS, load_images_and_volumes
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.stacks.images import canonical_image, is_lab_registry, registry_of
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.stacks.images import canonical_image, is_lab_registry, registry_of
 
 _API_GET = f"curl --silent --fail --max-time 30 --unix-socket {SOCKET} http://docker"
 # Prints JSON [images, info, reloads, time]; nothing if the engine hangs or is stopped (a request would start it).

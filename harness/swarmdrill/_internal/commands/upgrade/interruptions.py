@@ -18,14 +18,14 @@ from swarmdrill._internal.commands.upgrade.engines import (
     DockerInstaller,
 )
 from swarmdrill._internal.commands.upgrade.outcome import Interruption
+from swarmdrill._internal.execution.health import require_healthy_lab
+from swarmdrill._internal.execution.roles import current_leader
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.lab.faults import engines, power
 from swarmdrill._internal.lab.swarm.cluster import READY_SECONDS
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.members import conditions, membership
 from swarmdrill._internal.observe.engine_state import dockerd_pids
-from swarmdrill._internal.pipeline.execution.roles import current_leader
-from swarmdrill._internal.pipeline.health import require_healthy_lab
 
 _INVALID_DAEMON_SETTING = {"no-such-key": True}
 _LIST_UNCONFIGURED_PACKAGES = (

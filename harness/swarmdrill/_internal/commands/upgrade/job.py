@@ -23,8 +23,8 @@ from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.members.upgrade import LEADERLESS_SECONDS
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.drill_file import LoadedDrill
 
 PLUGIN_NAME = "swarmdrill-upgrade"  # of the pytest plugin that holds an `UpgradeJob`
 QUORUM_LOSS_SECONDS = 10  # a leader steps down after ten ticks without a quorum; a shorter outage is a slow response

@@ -13,6 +13,11 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.commands.upgrade.attribution import rollback_failures
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller, EngineChange
 from swarmdrill._internal.commands.upgrade.job import StopCause, UpgradeStopped
+from swarmdrill._internal.execution import servers
+from swarmdrill._internal.execution.health import require_healthy_lab
+from swarmdrill._internal.execution.roles import current_leader, wait_for_leader
+from swarmdrill._internal.execution.service_steps import ProcedureRunner
+from swarmdrill._internal.execution.steps import StepRun, title_of
 from swarmdrill._internal.judge.state import SwarmObject
 from swarmdrill._internal.lab.faults.reboot import reboot_machines
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS
@@ -23,15 +28,10 @@ from swarmdrill._internal.members import autolock
 from swarmdrill._internal.observe.leadership import LeaderWatch
 from swarmdrill._internal.observe.observer import read_node_ids, read_user_objects
 from swarmdrill._internal.observe.state import ClusterState
-from swarmdrill._internal.pipeline.backups.backup_checks import check_steps
-from swarmdrill._internal.pipeline.execution import servers
-from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_for_leader
-from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
-from swarmdrill._internal.pipeline.execution.steps import StepRun, title_of
-from swarmdrill._internal.pipeline.health import require_healthy_lab
-from swarmdrill._internal.pipeline.request.drill_file import NodeStep
-from swarmdrill._internal.pipeline.request.fields import On, UpgradeTarget
+from swarmdrill._internal.pipeline.backup_checks import check_steps
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
+from swarmdrill._internal.request.drill_file import NodeStep
+from swarmdrill._internal.request.fields import On, UpgradeTarget
 
 _TARGETS_THAT_NEED_LEADER = (On.LEADER, On.FOLLOWERS, On.ANY_FOLLOWER)
 _NodeSettings = Mapping[tuple[str, str], str]  # the availability and the role, by node name and field
@@ -49,7 +49,7 @@ class OwnProcedure:
         settings = _settings_of(self._read_nodes())
         old_ids = read_node_ids(self.installer.cluster.of_machines(machines))
         watch = LeaderWatch.start(self.installer.cluster.managers)
-        self._run_steps("upgrade.before", self.installer.context.drill.upgrade.before, machines)
+        self._run_steps("upgrade.before", self.installer.context.spec.upgrade.before, machines)
         handover_seconds = watch.leaderless_seconds()  # a demoted leader hands over before the installation
         change = self.installer.change_engine(machines, engine, activate=partial(self._finish, settings))
         if not change.problem:  # only a step can join a node again, so a new id is intended
@@ -60,7 +60,7 @@ class OwnProcedure:
     def _finish(self, earlier_settings: _NodeSettings, machines: Sequence[Machine]) -> None:
         """Bring the nodes back after the installation. Raises ConditionNotMet if Docker does not start."""
         installer, cluster = self.installer, self.installer.cluster
-        section = installer.context.drill.upgrade
+        section = installer.context.spec.upgrade
         log_positions = cluster.on_each(Machine.engine_log_position, machines)
 
         def require_engines() -> None:
@@ -129,7 +129,7 @@ class OwnProcedure:
             "UPGRADE_NODE": machine.name,
             "UPGRADE_ADDRESS": machine.address,
             "UPGRADE_ROLE": machine.node.role,
-            **servers.step_variables(context.drill),
+            **servers.step_variables(context.spec),
         }
         if self.installer.unlock_key:
             variables["UNLOCK_KEY"] = self.installer.unlock_key

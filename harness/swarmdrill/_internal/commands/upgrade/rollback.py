@@ -17,22 +17,22 @@ from swarmdrill._internal.commands.upgrade.comparison import find_changes, wait_
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
 from swarmdrill._internal.commands.upgrade.outcome import RollbackMethod, RollbackResult
 from swarmdrill._internal.commands.upgrade.rollback_impact import describe_outages, weigh_listed_stores
+from swarmdrill._internal.execution.roles import current_leader
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
 from swarmdrill._internal.judge.objects import with_credentials_of
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
 from swarmdrill._internal.observe.engine_state import dockerd_pids
 from swarmdrill._internal.observe.state import ClusterState
-from swarmdrill._internal.pipeline.backup import run_backup
+from swarmdrill._internal.pipeline.backup_stage import run_backup
 from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.pipeline.control.lab_copy import take_lab_copy
 from swarmdrill._internal.pipeline.control.request import ControlRequest, judge_by_control
-from swarmdrill._internal.pipeline.execution.disasters import DisasterTarget, cause_disaster
-from swarmdrill._internal.pipeline.execution.roles import current_leader
+from swarmdrill._internal.pipeline.disasters import DisasterTarget, cause_disaster
 from swarmdrill._internal.pipeline.history import add_snapshot
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
-from swarmdrill._internal.pipeline.restore import RestorePoint, read_restore_point, run_restore
+from swarmdrill._internal.pipeline.restore_stage import RestorePoint, read_restore_point, run_restore
 from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed, require_step_needs_met
+from swarmdrill._internal.request.drill_file import Disaster
 
 Problems = Sequence[Reason]
 

@@ -39,6 +39,10 @@ from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.commands.upgrade.restored import origin
 from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback
 from swarmdrill._internal.commands.upgrade.task_moves import TaskMoves
+from swarmdrill._internal.execution.docker_failures import find_bugs_in_logs, is_secrets_remount_race, read_engine_logs
+from swarmdrill._internal.execution.health import require_healthy_lab
+from swarmdrill._internal.execution.procedure import StepsProcedure
+from swarmdrill._internal.execution.roles import current_leader, wait_for_leader
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.database_results import list_delays, list_ignored
@@ -54,17 +58,13 @@ from swarmdrill._internal.members import autolock, upgrade
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
 from swarmdrill._internal.pipeline.deploy import deploy_workload
-from swarmdrill._internal.pipeline.docker_failures import find_bugs_in_logs, is_secrets_remount_race, read_engine_logs
-from swarmdrill._internal.pipeline.execution.procedure import StepsProcedure
-from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_for_leader
-from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.monitoring.monitor import REQUEST_TIMEOUT_SECONDS
 from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
-from swarmdrill._internal.pipeline.request.disaster_traits import restores_state
-from swarmdrill._internal.pipeline.restore import RestorePoint
-from swarmdrill._internal.pipeline.share_checks import describe_storage
-from swarmdrill._internal.pipeline.stacks.guessed_roles import describe_guessed_roles
+from swarmdrill._internal.pipeline.restore_stage import RestorePoint
+from swarmdrill._internal.preflight.share_checks import describe_storage
+from swarmdrill._internal.request.disaster_traits import restores_state
+from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
 
 # With fewer managers, losing one loses the quorum.
 MIN_MANAGERS_TO_INTERRUPT = 3
@@ -83,7 +83,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     context = _create_context(drill_request, cluster, client, results)
     notes.not_covered += _describe_untested_procedure(context)
     notes.assumptions += describe_storage(context.declared, context.cluster)
-    notes.assumptions += describe_guessed_roles(context.drill, drill_request.stacks)
+    notes.assumptions += describe_guessed_roles(context.spec, drill_request.stacks)
     image_archives = results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
     images = ImageTracker(context, notes.missing_images, image_archives)
     engine_by_node = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])  # the original
@@ -164,7 +164,7 @@ def _create_context(
 
 
 def _describe_untested_procedure(context: DrillContext) -> Iterator[Message]:
-    section = context.drill.upgrade
+    section = context.spec.upgrade
     if not section.has_procedure:
         yield message("draining and rebooting nodes (add your own steps under `upgrade` in a drill file)")
         return
@@ -207,12 +207,12 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
     deployment = deploy_workload(context, probe_restarts_last=True, has_own_history=bool(swarm_copy))
     results.notes.not_covered += context.substitutions
     require_excused(context, results, find_startup_errors(deployment, is_swarm_copy=bool(swarm_copy)))
-    if context.drill.lab.autolock:
+    if context.spec.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
-    if not swarm_copy and restores_state(context.drill):
+    if not swarm_copy and restores_state(context.spec):
         return deployment
     results.notes.has_built_in_rollback = True
-    steps = context.procedure if swarm_copy else StepsProcedure(read_built_in_drill().drill, context.step_runner)
+    steps = context.procedure if swarm_copy else StepsProcedure(read_built_in_drill().spec, context.step_runner)
     procedure = origin.AutoStartingProcedure(steps, installer, deployment.baseline)
     return replace(deployment, context=replace(context, procedure=procedure))
 
@@ -232,7 +232,7 @@ def _run_preflight(deployment: Deployment, results: UpgradeResults) -> Sequence[
 def _back_up(deployment: Deployment, task_moves: TaskMoves) -> RestorePoint:
     restore_point, failures = back_up_for_rollback(deployment)
     # The built-in backup restarts Docker as an upgrade does, so moved tasks and lost data are no fault of a backup.
-    is_built_in = not restores_state(deployment.context.drill)
+    is_built_in = not restores_state(deployment.context.spec)
     if not failures or is_built_in:
         task_moves.check(message("during the backup"))
     if failures:
@@ -318,7 +318,7 @@ def _run_step(
     includes_leader = current_leader(cluster) in (*names, "")  # "" is an unknown leader, which may be any of them
     calls: Sequence[Call] = ()  # the management commands that were tried after the change
     failures: dict[str, str] = {}  # the text of each failed workload check, by its cause
-    section = installer.context.drill.upgrade
+    section = installer.context.spec.upgrade
     check_moves = partial(task_moves.check, message("in step {number}", number=len(results.steps) + 1))
     procedure = OwnProcedure(installer, after_step=check_moves) if section.has_procedure else installer
     stage = message("{machines:,} to {version}", machines=names, version=engine)

@@ -22,7 +22,7 @@ Task = Mapping[tuple[TaskProperty, str], frozenset[str]]
 TasksByService = Mapping[str, Sequence[Task]]
 _Values = Iterator[tuple[tuple[TaskProperty, str], frozenset[str]]]
 
-_PROGRAM = files("swarmdrill._internal.pipeline") / "on_machines" / "read-tasks"
+_PROGRAM = files("swarmdrill._internal.execution") / "on_machines" / "read-tasks"
 _READ_SECONDS = 15
 _LIMIT = re.compile(r"^Max (.+?) +(\d+|unlimited) +(\d+|unlimited)\b", re.MULTILINE)
 _SET_BY_MEMORY_SIZE = "pending signals"  # the kernel computes this limit at each boot

@@ -8,10 +8,10 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.comparison import read_placements
 from swarmdrill._internal.commands.upgrade.job import StopCause, UpgradeStopped
 from swarmdrill._internal.commands.upgrade.left_data import LeftData, list_local_data
+from swarmdrill._internal.execution.roles import current_leader, working_manager
 from swarmdrill._internal.lab.swarm.api.lists import NODES, SERVICES, TASKS, Document
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.execution.roles import current_leader, working_manager
 
 _WHY = message("read the task placement")
 

@@ -7,6 +7,7 @@ from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObje
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, summarize_error
 from swarmdrill._internal.commands.verify.report import RestoredAs, RestoredObject
+from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.judge.attribution import MachineFault
 from swarmdrill._internal.lab.swarm import listing
 from swarmdrill._internal.lab.swarm.api import lists
@@ -14,7 +15,6 @@ from swarmdrill._internal.lab.swarm.api.lists import CONFIGS, NETWORKS, NODES, S
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent, EngineRefused
-from swarmdrill._internal.pipeline.health import require_healthy_lab
 
 # `verify` changes the machines' addresses and image tags on purpose, so these are no sign of a broken lab.
 ISOLATION_FAULTS = (MachineFault.NETWORK, MachineFault.IMAGE)

@@ -12,11 +12,11 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.plan import BackedUpManager
+from swarmdrill._internal.execution.background import install_units, read_watcher_log, start_watcher
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.isolation import IsolatingProvider
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.execution.background import install_units, read_watcher_log, start_watcher
 
 BLACKHOLE_BRIDGE = "nowhere"
 

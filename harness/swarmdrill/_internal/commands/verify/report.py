@@ -15,7 +15,7 @@ from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.judge.reasons import DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import describe_consequence, not_checked_lines
-from swarmdrill._internal.reports.answer import PLAIN, Answer, Label, Row, Style, fix_rows, format_details
+from swarmdrill._internal.reports.answer import PLAIN, Answer, AnswerRow, Label, Style, fix_rows, format_details
 
 _FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
@@ -212,7 +212,7 @@ def _describe_contents(result: Verification) -> Iterator[str]:
         yield attempts if result.tried else leaked
 
 
-def answer_rows(result: Verification) -> Iterator[Row]:
+def answer_rows(result: Verification) -> Iterator[AnswerRow]:
     for problem in result.problems:
         if problem in result.consequences:
             yield Label.CONSEQUENCE, describe_consequence(problem)

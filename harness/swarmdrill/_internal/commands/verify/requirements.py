@@ -11,7 +11,7 @@ from swarmdrill._internal.backup.inspector.objects import StoredObject
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.report import RequirementKind, UnmetRequirement
 from swarmdrill._internal.lab.swarm.api.lists import Document
-from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, ROLE, Constraint
+from swarmdrill._internal.request.stacks.constraints import LABEL_PREFIX, ROLE, Constraint
 
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}  # engines use uname(1)'s names, and images use Go's
 _NANO_CPUS_PER_CPU = 10**9

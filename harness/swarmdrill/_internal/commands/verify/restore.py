@@ -20,6 +20,8 @@ from swarmdrill._internal.commands.verify.packing import repack_state
 from swarmdrill._internal.commands.verify.plan import BackedUpManager, RestorePlan
 from swarmdrill._internal.commands.verify.report import RequirementKind, RestoredAs, RestoredObject, UnmetRequirement
 from swarmdrill._internal.commands.verify.service_startup import ServiceStartup, find_startup_blockers
+from swarmdrill._internal.execution.health import read_drill_health
+from swarmdrill._internal.execution.roles import working_manager
 from swarmdrill._internal.judge.attribution import find_culprit
 from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.checks import SWARM_CHECKS, check_usable
@@ -33,8 +35,6 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import Reply
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import wait_for_recovery
-from swarmdrill._internal.pipeline.execution.roles import working_manager
-from swarmdrill._internal.pipeline.health import read_drill_health
 
 PLUGIN_NAME = "swarmdrill-backup"  # the pytest plugin that holds the request, which is never written anywhere
 COPY_SECONDS = 300

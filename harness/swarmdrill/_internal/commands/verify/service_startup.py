@@ -17,12 +17,12 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.commands.verify import requirements
 from swarmdrill._internal.commands.verify.report import RequirementKind, UnmetRequirement
 from swarmdrill._internal.commands.verify.requirements import EngineTraits, NodeResources, service_needs
+from swarmdrill._internal.execution.health_intervals import IntervalShortener
 from swarmdrill._internal.lab.swarm.api.lists import NODES, SERVICES, TASKS, Document, ListEndpoint, Row
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.objects import try_with_leader
 from swarmdrill._internal.lab.workload.services import list_task_containers
-from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
 
 STARTUP_TIMEOUT_SECONDS = 60
 TIMEOUT_WITHOUT_ERROR = message("no task started in time, and Docker reports no error")

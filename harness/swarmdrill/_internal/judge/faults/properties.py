@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base.messages import Message, join_messages, message, quoted
-from swarmdrill._internal.judge.causes import Finding, arrange_findings
+from swarmdrill._internal.judge.causes import ReasonGroup, arrange_findings
 from swarmdrill._internal.judge.checks import Assessment
 from swarmdrill._internal.judge.consequences import DATA_LOSSES
 from swarmdrill._internal.judge.coverage import find_unproven_data, list_unproven_stores
@@ -48,7 +48,7 @@ class PropertyResult:
     status: CheckStatus
     detail: str = ""
     reason: Reason | None = None
-    findings: Sequence[Finding[Reason]] = ()  # the failed checks behind a violation
+    findings: Sequence[ReasonGroup[Reason]] = ()  # the failed checks behind a violation
 
 
 _NOT_APPLICABLE = PropertyResult(CheckStatus.NOT_APPLICABLE)
@@ -66,10 +66,10 @@ class JudgedTrial:
     def violations(self) -> list[Reason]:
         return [each.reason for each in self.results.values() if each.reason]
 
-    def arrange_violations(self) -> list[Finding[Reason]]:
+    def arrange_violations(self) -> list[ReasonGroup[Reason]]:
         """Return each violation that needs a fix of its own, with the failed checks and violations that it explains."""
         findings = {
-            name: Finding([result.reason], [each for finding in result.findings for each in finding.consequences])
+            name: ReasonGroup([result.reason], [each for finding in result.findings for each in finding.consequences])
             for name, result in self.results.items()
             if result.reason
         }
@@ -170,7 +170,7 @@ def check_swarm_runs(trial: FaultTrial) -> PropertyResult:
     return replace(result, reason=replace(result.reason, evidence=evidence, specific_advice=advice))
 
 
-def _advise_on_outage(findings: Sequence[Finding[Reason]], fault: Fault) -> Message | None:
+def _advise_on_outage(findings: Sequence[ReasonGroup[Reason]], fault: Fault) -> Message | None:
     """Return the advice for an outage that starting Docker and the services would not end; otherwise None."""
     diagnoses = [each.reasons[0].advice for each in findings]
     if diagnoses == [TASK_ADVICE[TaskState.PAUSED]]:

@@ -34,9 +34,8 @@ def digest() -> str:
         for path in sorted(filter(Path.is_file, files)):
             name = path.relative_to(root).as_posix()
             # A wheel has the scenarios inside the package; they are hashed under the second root.
-            # No run uses the examples or the manual. Schemas follow from the code, and only a wheel also has them
-            # at their released paths.
-            if not name.startswith(("scenarios/", "examples/", "docs/")) and not name.endswith(".schema.json"):
+            # No run uses the examples or the manual.
+            if not name.startswith(("scenarios/", "examples/", "docs/")):
                 hasher.update(f"{name}\0".encode() + path.read_bytes())
     hasher.update(repr(sorted(facts.dependency_versions().items())).encode())
     return hasher.hexdigest()[:16]

@@ -8,7 +8,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.data_model import DataState
 from swarmdrill._internal.judge.data_progress import Damage, measure_damage
 from swarmdrill._internal.judge.services import SETTLE_SECONDS
-from swarmdrill._internal.observe.processes import Process
+from swarmdrill._internal.observe.processes import RoleProcess
 
 
 @dataclass
@@ -19,7 +19,7 @@ class LateDataWatch:
     _least_damage: Damage = field(default_factory=dict)
     _has_announced_work: bool = False
 
-    def add_unfinished_work(self, processes: list[Process], now: float) -> None:
+    def add_unfinished_work(self, processes: list[RoleProcess], now: float) -> None:
         if not processes:
             return
         self.last_sign_at = now

@@ -8,6 +8,14 @@ from dataclasses import replace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
+from swarmdrill._internal.data import commands, control_changes
+from swarmdrill._internal.data.control_changes import Changes
+from swarmdrill._internal.data.databases.snapshots import Snapshot
+from swarmdrill._internal.data.databases.tracked import TrackedDatabase
+from swarmdrill._internal.data.long_work import READ, reporting_progress
+from swarmdrill._internal.data.nodes import READ_SECONDS
+from swarmdrill._internal.data.store_archives import Copy, StoreArchives
+from swarmdrill._internal.data.tracker import DataTracker
 from swarmdrill._internal.judge.control_model import ControlPart, PartId
 from swarmdrill._internal.judge.observation import Service
 from swarmdrill._internal.judge.recording import Checkpoint
@@ -16,14 +24,6 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.pipeline.control.lab_copy import list_containers, list_copies, read_server
 from swarmdrill._internal.pipeline.control.services import ControlServices
-from swarmdrill._internal.pipeline.data import commands, control_changes
-from swarmdrill._internal.pipeline.data.control_changes import Changes
-from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
-from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
-from swarmdrill._internal.pipeline.data.long_work import READ, reporting_progress
-from swarmdrill._internal.pipeline.data.nodes import READ_SECONDS
-from swarmdrill._internal.pipeline.data.store_archives import Copy, StoreArchives
-from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.recovery import create_observer, wait_for_services
 
 _SERVER_SECONDS = 45

@@ -8,18 +8,18 @@ from pathlib import PurePosixPath
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message, summarize_error
+from swarmdrill._internal.data.containers import VOLUMES, RunningContainer, running_containers
+from swarmdrill._internal.data.databases.discovery import mount_holding
+from swarmdrill._internal.data.databases.snapshots import Snapshot
+from swarmdrill._internal.data.databases.tracked import TrackedDatabase
+from swarmdrill._internal.data.long_work import COPIED, READ, reporting_progress
+from swarmdrill._internal.data.store_archives import Copy, LabCopy, StoreArchives, frozen
+from swarmdrill._internal.execution.roles import wait_for_leader
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.lab.swarm.api.lists import SERVICES
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.pipeline.context import DrillContext
 from swarmdrill._internal.pipeline.control.services import list_by_name, read_configs
-from swarmdrill._internal.pipeline.data.containers import VOLUMES, RunningContainer, running_containers
-from swarmdrill._internal.pipeline.data.databases.discovery import mount_holding
-from swarmdrill._internal.pipeline.data.databases.snapshots import Snapshot
-from swarmdrill._internal.pipeline.data.databases.tracked import TrackedDatabase
-from swarmdrill._internal.pipeline.data.long_work import COPIED, READ, reporting_progress
-from swarmdrill._internal.pipeline.data.store_archives import Copy, LabCopy, StoreArchives, frozen
-from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 
 LAB_ERRORS = (ConditionNotMet, DaemonError, LabBroken, OSError)
 
@@ -97,7 +97,7 @@ def list_copies(context: DrillContext, running: Sequence[RunningContainer]) -> s
 
 def _list_data_stores(context: DrillContext) -> list[Store]:
     def holds_only_backups(store: Store) -> bool:
-        return not store.is_listed and any(map(PurePosixPath(store.path).is_relative_to, context.drill.keep))
+        return not store.is_listed and any(map(PurePosixPath(store.path).is_relative_to, context.spec.keep))
 
     return [each for each in context.data_tracker.baseline.stores if not holds_only_backups(each)]
 

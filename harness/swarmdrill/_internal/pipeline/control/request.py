@@ -10,6 +10,9 @@ from itertools import dropwhile
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import join_messages, message, summarize_error
+from swarmdrill._internal.data.control_changes import Changes, ControlRun, list_later_files, list_later_rows
+from swarmdrill._internal.data.restore_record import RestoreRecord
+from swarmdrill._internal.data.tracker import DataTracker
 from swarmdrill._internal.judge.control_model import ChangeKind, Control, PartId
 from swarmdrill._internal.judge.data import list_restored_parts
 from swarmdrill._internal.judge.later_changes import list_excesses
@@ -19,9 +22,6 @@ from swarmdrill._internal.judge.restored_part import RestoredPart
 from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.pipeline.control.experiment import Experiment
 from swarmdrill._internal.pipeline.control.lab_copy import LAB_ERRORS
-from swarmdrill._internal.pipeline.data.control_changes import Changes, ControlRun, list_later_files, list_later_rows
-from swarmdrill._internal.pipeline.data.restore_record import RestoreRecord
-from swarmdrill._internal.pipeline.data.tracker import DataTracker
 
 # A task that outlasted the restore may have acted on a timer, which began before it.
 _LONGEST_TIMER_SECONDS = 120

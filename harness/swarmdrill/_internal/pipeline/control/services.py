@@ -8,6 +8,9 @@ from uuid import uuid4
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
+from swarmdrill._internal.data.containers import running_containers
+from swarmdrill._internal.data.store_archives import LabCopy
+from swarmdrill._internal.execution.roles import wait_for_leader
 from swarmdrill._internal.judge.observation import OWN_PREFIX
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.lab.swarm.api.lists import CONFIGS, SECRETS, SERVICES, Document, ListEndpoint
@@ -15,9 +18,6 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import OUT_OF_SEQUENCE
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
-from swarmdrill._internal.pipeline.data.containers import running_containers
-from swarmdrill._internal.pipeline.data.store_archives import LabCopy
-from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 
 _Spec = dict[str, Any]
 _WHY = message("run the control")

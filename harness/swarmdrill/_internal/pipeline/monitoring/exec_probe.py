@@ -7,7 +7,7 @@ from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.replies import DaemonError, short_error
 from swarmdrill._internal.lab.workload.services import list_task_containers
-from swarmdrill._internal.pipeline.request.drill_file import Probe
+from swarmdrill._internal.request.drill_file import Probe
 
 
 def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str, bool]:

@@ -24,15 +24,15 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
+from swarmdrill._internal.execution.background import read_watcher_log, start_watcher
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Filters, Row
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
-from swarmdrill._internal.pipeline.execution.background import read_watcher_log, start_watcher
 from swarmdrill._internal.pipeline.monitoring import exec_probe
 from swarmdrill._internal.pipeline.monitoring.leader_search import LeaderSearch, SettledLeader, may_have_quorum
 from swarmdrill._internal.pipeline.monitoring.probe_restarts import ProbeRestarter
-from swarmdrill._internal.pipeline.request.drill_file import Probe
+from swarmdrill._internal.request.drill_file import Probe
 
 OWN_NAME_PREFIX = "swarmdrill-"  # of every object that swarmdrill creates; comparisons ignore these objects
 MARK_PREFIX = f"{OWN_NAME_PREFIX}mark-"

@@ -15,10 +15,10 @@ from swarmdrill._internal.judge.observation import ProbeResult
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload.services import RunningContainers
 from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, OWN_NAME_PREFIX, Sample, Samples
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, PublishedPort
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill, Probe
-from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME
-from swarmdrill._internal.pipeline.stacks.substitutes import SSH_PORT
+from swarmdrill._internal.request.compose_file import ComposeFile, PublishedPort
+from swarmdrill._internal.request.drill_file import LoadedDrill, Probe
+from swarmdrill._internal.request.fields import MACHINE_NAME
+from swarmdrill._internal.request.stacks.substitutes import SSH_PORT
 
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 # Errors from `ask-pages` and `exec_probe`. A server that is still starting refuses, stalls or answers 5xx instead.
@@ -54,8 +54,8 @@ def find_probe_errors(
     services = {key for stack in stacks.values() for key in stack.services}  # a probe may omit the stack's prefix
     services |= {f"{name}_{key}" for name, stack in stacks.items() for key in stack.services}
     # Setup steps and packages can start services that the stacks do not list.
-    knows_all_services = not drill.drill.has_setup_steps and not drill.drill.lab.packages
-    for number, probe in enumerate(drill.drill.probes):
+    knows_all_services = not drill.spec.has_setup_steps and not drill.spec.lab.packages
+    for number, probe in enumerate(drill.spec.probes):
         port = find_published_port(probe, stacks) if targets_lab_machine(probe) else None
         if probe.service and probe.service not in services and knows_all_services:
             choices = sorted(services)

@@ -12,12 +12,12 @@ from http import HTTPStatus
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
+from swarmdrill._internal.execution.background import run_watcher_once
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.pipeline.execution.background import run_watcher_once
 from swarmdrill._internal.pipeline.monitoring import probe_counts
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.drill_file import Probe
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.drill_file import Probe
 
 _BASELINE_SECONDS = 30
 _REDIRECTS = range(300, 400)

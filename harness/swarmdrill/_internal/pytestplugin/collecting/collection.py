@@ -74,7 +74,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     # A scenario can be requested by its id (`restore-one`) or by the stored name of one case (`restore-one[leader]`).
     names_by_item = {item: {info.id, stored_name_of(item)} for item in items if (info := scenario_info_of(item))}
     if missing := sorted(requested.difference(*names_by_item.values())):
-        # Clear the items, or pytest would start a drill with them despite the error.
+        # Clear the items, or pytest would start a run with them despite the error.
         items.clear()
         option = option_display_name(config, SCENARIO_DEST)
         error = message("{option} {id!r}: no collected scenario has that id", option=option, id=missing[0])

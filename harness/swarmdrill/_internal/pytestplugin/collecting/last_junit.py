@@ -88,7 +88,7 @@ def remove(config: pytest.Config) -> None:
                 file.unlink()
 
 
-def preserve_if_drill_requested(config: pytest.Config) -> None:
+def preserve_if_scenarios_requested(config: pytest.Config) -> None:
     """Preserve the last JUnit file if the session was only for scenarios. Other sessions write theirs as usual."""
     session: Any = config.pluginmanager.get_plugin("session")
     if _writer_key(config) not in config.stash or session.testsfailed:  # collection errors belong in the JUnit file

@@ -19,7 +19,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         required_ids = read_profile(file).scenarios
     id_by_item = {item: info.id for item in items if (info := scenario_info_of(item))}
     if missing := [id_ for id_ in required_ids if id_ not in id_by_item.values()]:
-        items.clear()  # or pytest would start a drill with them despite the error
+        items.clear()  # or pytest would start a run with them despite the error
         origin = settings_of(config).origin["profile"]
         error = message(
             "{origin} {file}: scenario {missing:,} was not collected", origin=origin, file=file, missing=missing

@@ -41,11 +41,11 @@ def _partition(
 ) -> "tuple[ShardRecord, list[list[int]]]":
     """Return the partition (each shard's scenarios), both as a record for the results and as item indexes."""
     from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
-    from swarmdrill._internal.reports.fleet import partition  # noqa: PLC0415  (most sessions are not sharded)
-    from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate  # noqa: PLC0415
     from swarmdrill._internal.reports.results.names import trial_label  # noqa: PLC0415
     from swarmdrill._internal.reports.results.run_plan import ShardRecord  # noqa: PLC0415
     from swarmdrill._internal.reports.results.scenario_durations import shipped_durations  # noqa: PLC0415
+    from swarmdrill._internal.reports.shards import partition  # noqa: PLC0415  (most sessions are not sharded)
+    from swarmdrill._internal.reports.shards.grouping import ScenarioEstimate  # noqa: PLC0415
 
     settings = settings_of(config)
     measured_seconds = shipped_durations(settings.provider)

@@ -24,6 +24,14 @@ def job_of(config: pytest.Config) -> Job[Any, Any] | None:
     return job
 
 
+def required_job(config: pytest.Config) -> Job[Any, Any]:
+    """Return the job of a session that a command has started. Raises pytest.UsageError for any other session."""
+    job = job_of(config)
+    if job is None:
+        raise pytest.UsageError("these tests run only through `swarmdrill certify`, `verify` and `upgrade`")
+    return job
+
+
 def is_quiet_job(config: pytest.Config) -> bool:
     """Whether a command prints the result itself, so that pytest shows only progress."""
     return job_of(config) is not None and config.option.verbose < 0

@@ -9,15 +9,15 @@ from swarmdrill._internal.base.messages import message, quoted
 from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.commands.certify.certificate.faults import list_answers
 from swarmdrill._internal.commands.certify.fault_drill import run_fault_drill
+from swarmdrill._internal.commands.certify.faults.outcome import FaultOutcome, FaultReport, TrialResult
+from swarmdrill._internal.commands.certify.faults.restores import choose_disaster
 from swarmdrill._internal.judge.proof import error_for
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultReport, TrialResult
-from swarmdrill._internal.pipeline.faults.restores import choose_disaster
-from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.request.python_procedure import load_python_procedure
 
 
 @scenario(id="faults", title=message("Backups that go wrong"), restarts=16)
@@ -48,7 +48,7 @@ def test_faults(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     findings = [finding for part in parts for finding in part.findings]
     if findings:
         reasons = [message("{id}: {text}", id=finding.id, text=finding.text) for finding in findings]
-        answers = list_answers(outcome.report, request.drill.drill.name)
+        answers = list_answers(outcome.report, request.drill.spec.name)
         details = "\n".join(line for answer in answers for line in answer.format(language="en"))
         text = message("{verdict}: {reasons:;}", verdict=outcome.report.verdict.value, reasons=reasons)
         raise ClaimRefuted(text, details)

@@ -12,16 +12,16 @@ from swarmdrill._internal.commands.upgrade.decision import ADVICE_BY_CAUSE, deci
 from swarmdrill._internal.commands.upgrade.job import PLUGIN_NAME, UpgradeJob
 from swarmdrill._internal.commands.upgrade.outcome import Decision
 from swarmdrill._internal.commands.upgrade.run import rehearse_upgrade
+from swarmdrill._internal.execution import network
 from swarmdrill._internal.judge.proof import error_for
 from swarmdrill._internal.judge.wording import advice_lines
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.execution import network
 from swarmdrill._internal.pipeline.job import Job
-from swarmdrill._internal.pipeline.request.python_procedure import load_python_procedure
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 from swarmdrill._internal.pytestplugin.markers import scenario
+from swarmdrill._internal.request.python_procedure import load_python_procedure
 
 
 @scenario(id="upgrade", title=message("Upgrade and rollback"), restarts=8)

@@ -1,1 +1,1 @@
-"""Record a drill session: each scenario's results, samples of its machines and facts about the host, redacted."""
+"""Record a scenario run: each scenario's results, samples of its machines and facts about the host, redacted."""

@@ -27,10 +27,10 @@ from swarmdrill._internal.base.languages import current_language, localized
 from swarmdrill._internal.base.messages import Message, message, message_from_error
 from swarmdrill._internal.lab.swarm.machine import KILLED_BY_DRILL_LINE, InjectedFault, Machine
 from swarmdrill._internal.lab.swarm.parallel import on_each
+from swarmdrill._internal.observe import node_status
+from swarmdrill._internal.observe.node_status import NodeStatus, SwarmRole
 from swarmdrill._internal.reports.timeline import lanes
 from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
-from swarmdrill._internal.training.board import node_status
-from swarmdrill._internal.training.board.node_status import NodeStatus, SwarmRole
 
 SAMPLER: "pytest.StashKey[TimelineSampler]" = pytest.StashKey()
 SAMPLE_INTERVAL_SECONDS = 2.0
@@ -70,7 +70,7 @@ class TimelineSampler:
         try:
             yield
         except Exception as problem:
-            if not isinstance(problem, NotProven):  # neither the drill nor the lab has failed
+            if not isinstance(problem, NotProven):  # neither the run nor the lab has failed
                 self.timeline.final_status = trace.step_status_for_error(problem).value
             self._attach_timeline()
             raise

@@ -1,4 +1,4 @@
-"""Estimate how many clusters this host can run at once, which is the meaning of `-n auto` in a drill."""
+"""Estimate how many clusters this host can run at once, which is the meaning of `-n auto` in a run."""
 
 import math
 import os

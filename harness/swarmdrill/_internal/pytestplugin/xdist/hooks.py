@@ -1,4 +1,4 @@
-"""Adapt pytest-xdist to a drill (a session with scenarios): the worker count, shared collection and scheduler."""
+"""Adapt pytest-xdist to a scenario run: the worker count, shared collection and scheduler."""
 
 from collections.abc import Generator, Sequence
 from pathlib import Path
@@ -15,8 +15,8 @@ from swarmdrill._internal.pytestplugin.collecting.sharding import SHARD
 from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS, needs_cluster, stored_name_of, trial_of
 from swarmdrill._internal.pytestplugin.options import PRECOLLECTION_INI_KEY
 from swarmdrill._internal.pytestplugin.session import (
-    IS_DRILL_KEY,
-    is_drill,
+    IS_SCENARIO_RUN_KEY,
+    is_scenario_run,
     is_xdist_controller,
     remote_workers_of,
     settings_of,
@@ -26,8 +26,8 @@ from swarmdrill._internal.pytestplugin.session import (
 if TYPE_CHECKING:
     from swarmdrill._internal.pytestplugin.collecting.collected import Collection
     from swarmdrill._internal.pytestplugin.xdist.scheduler import UnitScheduling
-    from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
     from swarmdrill._internal.reports.results.run_plan import ShardRecord
+    from swarmdrill._internal.reports.shards.grouping import ScenarioEstimate
 
 AUTO_WORKERS_VARIABLE = "PYTEST_XDIST_AUTO_NUM_WORKERS"  # xdist's variable with which a user overrides `-n auto`
 _USER_CHOSE_DIST = pytest.StashKey[bool]()
@@ -49,7 +49,7 @@ def pytest_cmdline_main(config: pytest.Config) -> Generator[None, Any, Any]:
 # The first plugin to answer wins. Without `tryfirst`, that could be xdist itself, depending on the order of loading.
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
-    """In a drill, make `-n auto` the number of clusters that this host can run. Called before pytest_configure."""
+    """With scenarios, make `-n auto` the number of clusters that this host can run. Called before pytest_configure."""
     option = config.option
     if option.numprocesses != "auto" or option.collectonly or process_environment().get(AUTO_WORKERS_VARIABLE):
         return None
@@ -65,7 +65,7 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if is_drill(config) and is_xdist_controller(config):
+    if is_scenario_run(config) and is_xdist_controller(config):
         directory = TemporaryDirectory(prefix="swarmdrill-")
         config.add_cleanup(directory.cleanup)
         config.stash[_COLLECTION_PATH] = Path(directory.name) / "collected.json"
@@ -73,8 +73,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_configure_node(node: Any) -> None:
-    """Tell each worker whether the session is a drill, and where to write its collection."""
-    node.workerinput[IS_DRILL_KEY] = is_drill(node.config)
+    """Tell each worker whether the session is a scenario run, and where to write its collection."""
+    node.workerinput[IS_SCENARIO_RUN_KEY] = is_scenario_run(node.config)
     if _COLLECTION_PATH in node.config.stash:
         node.workerinput[COLLECTED_FILE_KEY] = str(node.config.stash[_COLLECTION_PATH])
 
@@ -102,7 +102,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 def pytest_xdist_node_collection_finished(node: Any, ids: Sequence[str]) -> None:
     """In the controller, handle an empty selection and print how the run is split into shards (CI jobs)."""
     if not ids:
-        last_junit.preserve_if_drill_requested(node.config)  # keep the last JUnit file instead of an empty one
+        last_junit.preserve_if_scenarios_requested(node.config)  # keep the last JUnit file instead of an empty one
     if node.gateway.id == "gw0" and (shard := shard_of(node.config)):  # print it only for the first worker
         node.config.get_terminal_writer().line(localized(sharding.describe_partition(shard)))
 
@@ -168,8 +168,8 @@ def estimate_scenarios(config: pytest.Config) -> "dict[str, ScenarioEstimate]":
     The durations shipped with this package count as well. Starting a scenario too early costs nothing, but starting it
     too late delays the end: random sequences take from one to ten minutes.
     """
-    from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate  # noqa: PLC0415  (only for drills)
     from swarmdrill._internal.reports.results import scenario_durations  # noqa: PLC0415  (it reads stored runs)
+    from swarmdrill._internal.reports.shards.grouping import ScenarioEstimate  # noqa: PLC0415  (only for drills)
 
     settings = settings_of(config)
     shipped_seconds = scenario_durations.shipped_durations(settings.provider)

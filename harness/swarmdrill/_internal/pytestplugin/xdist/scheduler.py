@@ -15,8 +15,8 @@ from xdist.scheduler import LoadScheduling
 from xdist.workermanage import WorkerController
 
 from swarmdrill._internal.pytestplugin.session import RemoteWorkers
-from swarmdrill._internal.reports.fleet import grouping
-from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
+from swarmdrill._internal.reports.shards import grouping
+from swarmdrill._internal.reports.shards.grouping import ScenarioEstimate
 
 # A group is the workers that can run an item without booting a lab. It is either one worker (the owner of the item's
 # unit), or a shape, which stands for all workers with such a lab.

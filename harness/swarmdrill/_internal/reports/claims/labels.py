@@ -15,7 +15,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_message
 from swarmdrill._internal.base.settings import PROCEDURES
 from swarmdrill._internal.reports.claims.plurals import pluralize
 from swarmdrill._internal.reports.results import cells
-from swarmdrill._internal.reports.results.cells import Cell, CellFinding, ClaimRow, Column
+from swarmdrill._internal.reports.results.cells import Cell, CellFinding, ClaimRow, SetupColumn
 from swarmdrill._internal.reports.results.evidence import TrialCounts
 from swarmdrill._internal.reports.results.matrix import Matrix
 from swarmdrill._internal.reports.results.records import RunRecord, StoredRun
@@ -171,7 +171,7 @@ def machine_kind(provider: str) -> str:
     return MACHINE_KINDS.get(provider, provider)
 
 
-def column_name(column: Column) -> str:
+def column_name(column: SetupColumn) -> str:
     """Return a column's engine, machines and any non-default procedure: "Debian's 26.1.5, containers"."""
     lab_setup = _join_nonempty(engine_label(column.engine), machine_kind(column.provider))
     return with_procedure(lab_setup, column.procedure)
@@ -195,7 +195,7 @@ def engine_label(engine: str) -> str:
     return message("Debian's {engine}", engine=engine)
 
 
-def column_subheading(column: Column) -> str:
+def column_subheading(column: SetupColumn) -> str:
     """Return a column's subheading: its kind of machines, or both versions if the engine version changed."""
     return column.engine if column.is_version_change else machine_kind(column.provider)
 

@@ -1,13 +1,11 @@
-"""Render two tables of the claims report: failed trials, and all stored runs. A claim is a statement about Swarm."""
+"""Describe the stored runs and failed trials of the claims report. A claim is a statement about Swarm."""
 
 from collections import Counter
 from collections.abc import Iterable
 
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.reports.claims.escaping import code, escape_text, table
 from swarmdrill._internal.reports.claims.plurals import pluralize
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry
-from swarmdrill._internal.reports.results.matrix import Matrix
 
 CURRENT_TRIAL_RULE = (
     "Every stored run is listed here. A trial is current while its scenario has the same revision and its claims have "
@@ -20,20 +18,6 @@ FAILURES_EXPLANATION = message(
     "if the lab or the harness failed. From such trials, only refutations and known issues found before the failure "
     "are counted."
 )
-_RUNS_HEADER = ["run", "commit", "load at start", "scenarios", "failed", "broken", "current evidence"]
-
-
-def runs_section(matrix: Matrix) -> list[str]:
-    if not matrix.ledger:
-        return [CURRENT_TRIAL_RULE]
-    rows = [_run_row(entry, matrix.procedure) for entry in matrix.ledger]  # the ledger has one entry per stored run
-    return [CURRENT_TRIAL_RULE, "", *table(_RUNS_HEADER, rows)]
-
-
-def failures_section(matrix: Matrix) -> list[str]:
-    """Return the section of current trials that failed or broke, newest last."""
-    rows = [[code(trial.name), code(run.id), trial.status, escape_text(trial.reason)] for run, trial in matrix.failures]
-    return [FAILURES_EXPLANATION, "", *table(["scenario", "run", "ended", "why"], rows)]
 
 
 def describe_evidence_status(entry: LedgerEntry) -> str:
@@ -65,18 +49,3 @@ def describe_commit(entry: LedgerEntry) -> str:
     if not run.commit:
         return message("not known")
     return run.commit[:7] if run.clean else message("{commit} with local changes", commit=run.commit[:7])
-
-
-def _run_row(entry: LedgerEntry, procedure: str) -> list[str]:
-    run, scenarios = entry.stored.run, entry.stored.scenarios
-    others = describe_other_procedures([entry], procedure)
-    load = message("not known") if run.load is None else f"{run.load:g}"
-    return [
-        code(run.id) + (f" (left out: {escape_text(others)})" if others else ""),
-        escape_text(describe_commit(entry)),
-        load,
-        str(len(scenarios)),
-        str(entry.count_with_status("failed")),
-        str(entry.count_with_status("broken")),
-        escape_text(describe_evidence_status(entry)),
-    ]

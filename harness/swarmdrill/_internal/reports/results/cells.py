@@ -38,7 +38,7 @@ def classify_counts(counts: TrialCounts) -> CellFinding:
 
 
 @dataclass(frozen=True)
-class Column:
+class SetupColumn:
     """A lab setup that claims were checked on: a provider and an engine version, or a change between two versions."""
 
     engine: str
@@ -76,7 +76,7 @@ class Cell:
     compare their share with the reference runs, and `deviating_scenarios` are those of them whose share differs.
     """
 
-    column: Column
+    column: SetupColumn
     scenarios: tuple[ScenarioEvidence, ...]  # from the current trials
     expected: Outcome | None  # the outcome that claims.toml predicts, if any
     reason: str  # why the claim is not checked here, if it is not

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base.settings import PROCEDURES
-from swarmdrill._internal.reports.results.cells import Cell, ClaimRow, Column
+from swarmdrill._internal.reports.results.cells import Cell, ClaimRow, SetupColumn
 from swarmdrill._internal.reports.results.claims import Claim
 from swarmdrill._internal.reports.results.evidence import RunRecordPairs, collect_evidence, outcome_rate_differs
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry
@@ -24,7 +24,7 @@ class Matrix:
     `runs` (the current evidence), `outdated_runs` and `ledger` (every stored run) are oldest first.
     """
 
-    columns: tuple[Column, ...]
+    columns: tuple[SetupColumn, ...]
     rows: tuple[ClaimRow, ...]
     runs: tuple[StoredRun, ...]
     outdated_runs: tuple[StoredRun, ...]
@@ -69,13 +69,13 @@ class _TrialIndex:
     def __init__(self, runs: Sequence[StoredRun], procedure: str) -> None:
         custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # empty for the built-in one
         self.scenarios_by_claim = _scenarios_by_claim(trial for stored in runs for trial in stored.scenarios)
-        self.by_column: dict[Column, list[tuple[RunRecord, ScenarioRecord]]] = {}
+        self.by_column: dict[SetupColumn, list[tuple[RunRecord, ScenarioRecord]]] = {}
         for stored in runs:
             for trial in stored.scenarios:
-                column = Column(trial.engine or stored.run.engine, stored.run.provider, custom_procedure)
+                column = SetupColumn(trial.engine or stored.run.engine, stored.run.provider, custom_procedure)
                 self.by_column.setdefault(column, []).append((stored.run, trial))
 
-    def find(self, claim: Claim, column: Column) -> RunRecordPairs:
+    def find(self, claim: Claim, column: SetupColumn) -> RunRecordPairs:
         """Return a cell's trials, each with its run: those in the column whose scenario checks the claim."""
         scenario_names = self.scenarios_by_claim.get(claim.id, set())
         return [(run, trial) for run, trial in self.by_column.get(column, ()) if trial.name in scenario_names]
@@ -117,7 +117,9 @@ def _group_by_scenario(claim: Claim, records: RunRecordPairs) -> Mapping[str, Ru
     return dict(sorted(by_name.items()))
 
 
-def _build_cell(claim: Claim, column: Column, current_trials: RunRecordPairs, outdated_trials: RunRecordPairs) -> Cell:
+def _build_cell(
+    claim: Claim, column: SetupColumn, current_trials: RunRecordPairs, outdated_trials: RunRecordPairs
+) -> Cell:
     current = _group_by_scenario(claim, current_trials)
     outdated = _group_by_scenario(claim, outdated_trials)
     reference_run_ids = claim.written.runs  # the runs, possibly outdated, on which the expected outcome is based

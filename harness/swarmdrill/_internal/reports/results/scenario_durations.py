@@ -10,7 +10,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.settings import PROVIDERS
 from swarmdrill._internal.reports.results.records import read_run
 
-# Seconds by provider and scenario name. `swarmdrill claims --docs` generates it from `docs/results`.
+# Seconds by provider and scenario name. `make pages` generates it from `docs/results`.
 DURATIONS_FILE = Path(__file__).with_name("seconds.json")
 
 

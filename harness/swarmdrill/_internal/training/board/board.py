@@ -9,8 +9,8 @@ from swarmdrill._internal.backup.log_entries import RaftLog
 from swarmdrill._internal.backup.raft.elections import ElectionEvent, ElectionKind
 from swarmdrill._internal.backup.raft.model import LogPosition, predict
 from swarmdrill._internal.base.messages import Message, as_message, message
+from swarmdrill._internal.observe.node_status import NodeStatus, SwarmRole
 from swarmdrill._internal.reports.timeline.captions import describe_election_event, describe_probes
-from swarmdrill._internal.training.board.node_status import NodeStatus, SwarmRole
 
 # The number of entries by which a running manager's log may trail another that was read a moment later.
 MAX_LAG_ENTRIES = 3

@@ -12,8 +12,8 @@ from textual.widgets import Footer, RichLog, Static
 
 from swarmdrill._internal.base.languages import translated
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.observe.node_status import NodePoller, NodeStatus, SwarmRole
 from swarmdrill._internal.training.board.board import Board, BoardRow
-from swarmdrill._internal.training.board.node_status import NodePoller, NodeStatus, SwarmRole
 
 BAR_WIDTH = 24  # in terminal columns, for the bar that shows the length of the newest Raft log
 # Bar styles for the newest state and for any other. The row's text gives the same information.

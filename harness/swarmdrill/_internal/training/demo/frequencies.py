@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from swarmdrill._internal.reports.results.records import ScenarioRecord
 
-FREQUENCIES_FILE = Path(__file__).with_name("shares.json")  # written by `swarmdrill claims --docs`
+FREQUENCIES_FILE = Path(__file__).with_name("shares.json")  # written by `make pages`
 
 
 def frequency_of(scenario: str, expectation: str) -> list[int] | None:

@@ -21,7 +21,7 @@ STORIES_DIR = Path(__file__).with_name("stories")
 _CONFIG = ConfigDict(strict=True, extra="forbid", frozen=True, use_attribute_docstrings=True)
 
 
-class Choice(BilingualText):
+class QuizChoice(BilingualText):
     """One of the answers that a question offers."""
 
     correct_if: Literal["held", "refuted"] | None = Field(default=None, alias="if")
@@ -42,7 +42,7 @@ class Question(BaseModel):
     hides_logs: bool = False
     """Whether the managers' logs show the answer, and so stay hidden from that step until the answer."""
     ask: BilingualText
-    choices: list[Choice] = Field(min_length=2)
+    choices: list[QuizChoice] = Field(min_length=2)
     verdict: str | None
     """The message key of the scenario's expectation that decides the answer.
 
@@ -88,6 +88,6 @@ def load_story(scenario: str) -> Story | None:
     file = next((each for each in STORIES_DIR.glob("*.yaml") if each.stem == scenario_id), None)
     if file is None:
         return None
-    story = validate_yaml(read_yaml(file), Story, (Question, Choice))
+    story = validate_yaml(read_yaml(file), Story, (Question, QuizChoice))
     questions = [each for each in story.questions if not each.case or scenario == f"{scenario_id}[{each.case}]"]
     return story.model_copy(update={"questions": questions})

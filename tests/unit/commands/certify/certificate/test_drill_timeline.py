@@ -13,7 +13,7 @@ from swarmdrill._internal.commands.certify.certificate.timeline import render_ti
 from swarmdrill._internal.commands.certify.course import find_gaps
 from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.pipeline.outcome import Costs, Downtime, DrillCourse
-from swarmdrill._internal.pipeline.request.drill_file import Disaster
+from swarmdrill._internal.request.drill_file import Disaster
 
 COURSE = DrillCourse([(3, 4), (10, 11)], 20, (30, 32), 40, [Downtime("<db>", [(20, 28)])])
 

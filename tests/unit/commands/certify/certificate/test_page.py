@@ -19,9 +19,9 @@ from swarmdrill._internal.commands.certify.certificate.document import (
 )
 from swarmdrill._internal.judge.reasons import DrillVerdict, Severity
 from swarmdrill._internal.judge.results import BeforeAfter, NotChecked
-from swarmdrill._internal.pipeline.measurements import Measurement, MedianAndRange, median_and_range
+from swarmdrill._internal.pipeline.durations import Measurement, MedianAndRange, median_and_range
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, Outage, StoredPhase, StoredReason
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
+from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
 DISASTER = Disaster.STACK_REMOVED
 REASON = StoredReason(

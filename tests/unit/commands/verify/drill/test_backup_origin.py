@@ -19,7 +19,7 @@ from swarmdrill._internal.commands.verify.drill.identities import (
 )
 from swarmdrill._internal.commands.verify.drill.layout import BackupPart, BackupSize, find_parts, measure_backup
 from swarmdrill._internal.commands.verify.drill.machines import identity_script
-from swarmdrill._internal.pipeline.request.drill_file import Drill, NodeSection
+from swarmdrill._internal.request.drill_file import Drill, NodeSection
 
 SFTP = {"sftp": {"host": "backup.example", "directories": ["/srv/restic"]}}
 S3 = {"s3": {"endpoint": "https://s3.example", "buckets": ["backups"]}}

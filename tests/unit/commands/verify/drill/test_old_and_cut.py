@@ -23,9 +23,9 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.verify.drill import disk_space, identities, request
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
 from swarmdrill._internal.commands.verify.drill.verdict import Judgement, check_steps
+from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.lab.machines.containers.provider import Containers
-from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
-from swarmdrill._internal.pipeline.stacks.images import Source
+from swarmdrill._internal.request.stacks.images import Source
 
 NOW, DAY = datetime(2027, 1, 4, 14, tzinfo=UTC).timestamp(), 86400
 STATE, UPLOADS = "backup/manager1/swarm-2026-12-25.tar.gz", "backup/worker1/uploads-2026-12-05.tar.gz"
@@ -57,7 +57,7 @@ def verify(tmp_path, monkeypatch):
         """Return the exit code and the findings' texts. `ages` are in days, and the last step prints `output`."""
 
         def restore(job, *_):
-            step = job.request.drill.drill.restore[-1]
+            step = job.request.drill.spec.restore[-1]
             run = StepRun("restore", "worker1", step, CommandExit(0, NO_MESSAGE, output), 0, 1)
             unopened_files = frozenset(each.path for each in job.request.watched_files if str(each.path) in unopened)
             job.results.append(RealBackupOutcome(Judgement([*check_steps([run])]), unopened_files=unopened_files))

@@ -19,6 +19,7 @@ from swarmdrill._internal.commands.verify.drill.verdict import (
     judge_restore,
     list_absent_nodes,
 )
+from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.judge.attribution import LabHealth
 from swarmdrill._internal.judge.checks import check_id
 from swarmdrill._internal.judge.expectation_model import (
@@ -31,8 +32,7 @@ from swarmdrill._internal.judge.expectation_model import (
 )
 from swarmdrill._internal.judge.observation import Baseline, MachineReport, Member, Observation, Service, TaskRun
 from swarmdrill._internal.judge.recording import Checkpoint, Recording, read_recordings
-from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
-from swarmdrill._internal.pipeline.request.drill_file import Step
+from swarmdrill._internal.request.drill_file import Step
 
 TASK = TaskRun(id="t1", slot="1", machine="manager1", seconds=30)  # has run long enough to count as stable
 # Observed states of the service `db`.

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from swarmdrill._internal.commands.verify.drill.data import judge_output, lacks_time_zone
-from swarmdrill._internal.pipeline.request.drill_file import Query
+from swarmdrill._internal.request.drill_file import Query
 
 # Ages are counted from this time.
 RESTORE_BEGAN = datetime(2026, 3, 10, 12, tzinfo=UTC).timestamp()

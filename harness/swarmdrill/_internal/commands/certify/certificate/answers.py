@@ -7,7 +7,7 @@ from swarmdrill._internal.commands.certify.certificate import sentences
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.commands.certify.engine_crashes import list_crashes
 from swarmdrill._internal.commands.certify.step_errors import without_harmless_errors
-from swarmdrill._internal.judge.causes import Finding
+from swarmdrill._internal.judge.causes import ReasonGroup
 from swarmdrill._internal.judge.consequences import DATA_LOSSES
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.data import DATA_CAUSES
@@ -17,7 +17,7 @@ from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import describe_consequence
 from swarmdrill._internal.pipeline.outcome import StoredReason
-from swarmdrill._internal.reports.answer import Label, Row, fix_rows, with_id
+from swarmdrill._internal.reports.answer import AnswerRow, Label, fix_rows, with_id
 
 _LOSSES = DATA_LOSSES | {Cause.OBJECTS_LOST, Cause.IMAGE_LOST}
 _TEST_WRITE_LOSSES = (Cause.WRITES_LOST, Cause.DATABASE_INCONSISTENT)  # seen in the rows that the drill wrote
@@ -51,7 +51,7 @@ def _is_no_data_back(result: DisasterResult, failures: Sequence[StoredReason]) -
     return bool(failures and stores) and stores <= {*result.empty_stores}
 
 
-def disaster_rows(certificate: Certificate, result: DisasterResult, names: Sequence[str] = ()) -> Iterator[Row]:
+def disaster_rows(certificate: Certificate, result: DisasterResult, names: Sequence[str] = ()) -> Iterator[AnswerRow]:
     """Yield the rows of a disaster that did not pass. `names` are private lines that say where the data was lost."""
     failures = [each for each in sentences.findings_of(certificate, result) if not each.is_warning]
     yield from Label.WHY.rows(without_refusals(result.unknown_causes, certificate.missing_proof))
@@ -66,7 +66,7 @@ def disaster_rows(certificate: Certificate, result: DisasterResult, names: Seque
     yield from Label.TIME.rows(sentences.trial_summary(result))
 
 
-def failure_rows(failures: Iterable[Finding[StoredReason]]) -> Iterator[Row]:
+def failure_rows(failures: Iterable[ReasonGroup[StoredReason]]) -> Iterator[AnswerRow]:
     """Yield each cause, and then its consequences. Lost data is never abridged, and the user's comes first."""
     for failure in sorted(failures, key=_is_only_about_test_writes):
         lost_data = [each for each in failure.consequences if each.id in DATA_LOSSES]
@@ -85,7 +85,7 @@ def failure_rows(failures: Iterable[Finding[StoredReason]]) -> Iterator[Row]:
             yield Label.CONSEQUENCE, with_id(text, first.id)
 
 
-def _is_only_about_test_writes(failure: Finding[StoredReason]) -> bool:
+def _is_only_about_test_writes(failure: ReasonGroup[StoredReason]) -> bool:
     return all(each.id in _TEST_WRITE_LOSSES for each in (*failure.reasons, *failure.consequences))
 
 
@@ -118,7 +118,7 @@ def describe_restored_data(
         yield message("{each:,}", each=names)
 
 
-def _list_advice(failures: Sequence[Finding[StoredReason]]) -> Iterator[str]:
+def _list_advice(failures: Sequence[ReasonGroup[StoredReason]]) -> Iterator[str]:
     """Yield each failure's advice. If there are several pieces, those about data begin with its name."""
     subjects_by_advice: dict[str, list[str]] = {}
     for reason in (each for failure in failures for each in failure.reasons if each.advice):
@@ -135,7 +135,7 @@ def _has_all_rows(database: DatabaseResult) -> bool:
     return was_read and not database.rows_lost and not database.rows_unproven
 
 
-def _describe_step_errors(result: DisasterResult, failures: Sequence[Finding[StoredReason]]) -> Iterator[Message]:
+def _describe_step_errors(result: DisasterResult, failures: Sequence[ReasonGroup[StoredReason]]) -> Iterator[Message]:
     """Quote what the steps printed, apart from harmless errors and those that a finding already quotes."""
     shown = " ".join(word for _, text in failure_rows(failures) for word in text.split())
     for errors in without_harmless_errors(result.step_errors):

@@ -15,18 +15,18 @@ from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import LOAD_BALANCING, Coverage, CoverageRow, NotChecked
 from swarmdrill._internal.judge.wording import not_checked_lines, select_relevant
-from swarmdrill._internal.pipeline.data.declared import why_bind_unsupported
 from swarmdrill._internal.pipeline.outcome import StepErrors
-from swarmdrill._internal.pipeline.request.drill_file import CustomName
-from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
-from swarmdrill._internal.reports.answer import Label, Row, fix_rows, with_id
+from swarmdrill._internal.reports.answer import AnswerRow, Label, fix_rows, with_id
+from swarmdrill._internal.request.declared import why_bind_unsupported
+from swarmdrill._internal.request.drill_file import CustomName
+from swarmdrill._internal.request.stacks.substitutes import ROUTINE_CHANGES
 
 _MAX_NAMES = 6
 _MAX_PARTS = 3  # of one store, such as its tables
 _SEVERE_LINE = re.compile(r"\b(error|fatal|panic)\b", re.IGNORECASE)
 
 
-def caveat_rows(certificate: Certificate) -> Iterator[Row]:
+def caveat_rows(certificate: Certificate) -> Iterator[AnswerRow]:
     """Yield the warnings, assumptions and notable substitutions, and the names of what was not tested."""
     results = certificate.disasters
     findings = (each for result in results for each in sentences.findings_of(certificate, result))

@@ -7,7 +7,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.commands.certify.certificate import files
-from swarmdrill._internal.pipeline import signature
+from swarmdrill._internal.reports import signature
 
 
 def find_key_directory(settings: Settings) -> Path:

@@ -15,6 +15,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.base.statistics import wilson_interval
 from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STATEMENT, NO_FAULTS_CAVEAT, count_unchecked
+from swarmdrill._internal.commands.certify.faults.outcome import FaultReport
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.faults.names import Fault
@@ -22,13 +23,12 @@ from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, worst_verdict
 from swarmdrill._internal.judge.results import BeforeAfter, CoverageRow, NotChecked
 from swarmdrill._internal.pipeline import outcome
-from swarmdrill._internal.pipeline.faults.outcome import FaultReport
 from swarmdrill._internal.pipeline.job import JobError
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredDisaster, StoredReason
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName, LoadedDrill
-from swarmdrill._internal.pipeline.request.faults import ALL_FAULTS, MIN_MANAGERS_FOR_ELECTION, select_applicable
-from swarmdrill._internal.pipeline.signature import CERTIFICATE_PREDICATE
+from swarmdrill._internal.reports.signature import CERTIFICATE_PREDICATE
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.drill_file import DisasterName, LoadedDrill
+from swarmdrill._internal.request.faults import ALL_FAULTS, MIN_MANAGERS_FOR_ELECTION, select_applicable
 
 _FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 PROVEN_STATEMENTS = (
@@ -225,13 +225,13 @@ def build_certificate(
     """Combine the outcomes into a certificate. A disaster without an outcome gets the verdict "unknown"."""
     results = [_summarize_trials(disaster, outcomes, trial_count, errors) for disaster in disasters]
     verdict = worst_verdict(each.verdict for each in results)
-    probe_statements = [PROBES_STATEMENT] if drill.drill.probes and not has_stand_ins else []
+    probe_statements = [PROBES_STATEMENT] if drill.spec.probes and not has_stand_ins else []
     proven = (*PROVEN_STATEMENTS, *probe_statements) if verdict is DrillVerdict.RESTORES else ()
-    recreation_caveats = () if drill.drill.judge.ids == "same" else RECREATION_CAVEATS
+    recreation_caveats = () if drill.spec.judge.ids == "same" else RECREATION_CAVEATS
     stand_in_caveats = (STAND_IN_CAVEAT,) if has_stand_ins else ()
     return Certificate(
         format=CERTIFICATE_PREDICATE,
-        name=drill.drill.name,
+        name=drill.spec.name,
         verdict=verdict,
         issued=datetime.now(UTC).replace(microsecond=0),
         swarmdrill=swarmdrill.__version__,
@@ -243,11 +243,11 @@ def build_certificate(
         does_not_prove=(*GENERAL_CAVEATS, *recreation_caveats, *stand_in_caveats),
         repeat=repeat_command,
         previous=previous_digest,
-        left_out=tuple(each for each in drill.drill.disaster_names if each not in disasters),
+        left_out=tuple(each for each in drill.spec.disaster_names if each not in disasters),
         substitutions=tuple(substitutions),
         assumptions=tuple(dict.fromkeys(line for each in results for line in each.assumptions)),
         unproven=tuple(dict.fromkeys(name for each in results for name in each.unproven)),
-        strict=drill.drill.strict,
+        strict=drill.spec.strict,
         observations=observations_digest,
     )
 
@@ -255,11 +255,9 @@ def build_certificate(
 def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport | None) -> Certificate:
     """Return the certificate with the result of the faults injected into backups, or a note that none was."""
     tested = report.table() if report else {}  # keyed by fault
-    has_shares = bool(drill.drill.lab.share_paths)
+    has_shares = bool(drill.spec.lab.share_paths)
     managers = int(certificate.lab.get("managers", 0))
-    listed = select_applicable(
-        drill.drill.faults, has_shares=has_shares, version=drill.drill.version, managers=managers
-    )
+    listed = select_applicable(drill.spec.faults, has_shares=has_shares, version=drill.spec.version, managers=managers)
     untested = [each for each in listed if each not in tested]
     certificate = replace(certificate, faults_left_out=untested)
     if report is None:
@@ -340,7 +338,7 @@ def digest_input_files(
     `procedure_modules` maps the name of a Python procedure's module to its file. Secret and env files are left out (see
     `digest_private_files`), because a password can be guessed from its digest.
     """
-    paths = [drill.file.path, *map(drill.resolve_path, drill.drill.carry), *drill.image_archives]
+    paths = [drill.file.path, *map(drill.resolve_path, drill.spec.carry), *drill.image_archives]
     paths += [path for compose in stacks.values() for path in compose.referenced_files()]
     files = [file for path in paths for file in (sorted(path.rglob("*")) if path.is_dir() else [path])]
     private = {path.resolve() for compose in stacks.values() for path in compose.private_files()}

@@ -3,15 +3,15 @@
 from collections.abc import Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, from_stored_text, message
+from swarmdrill._internal.commands.certify.faults.outcome import FaultFinding, FaultReport, TrialResult
+from swarmdrill._internal.execution.error_lines import find_error_lines
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, worst_verdict
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import describe_consequence, not_checked_lines
-from swarmdrill._internal.pipeline.execution.error_lines import find_error_lines
-from swarmdrill._internal.pipeline.faults.outcome import FaultFinding, FaultReport, TrialResult
 from swarmdrill._internal.pipeline.job import JobError
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.reports.answer import Answer, Label, Row, fix_rows, with_id
+from swarmdrill._internal.reports.answer import Answer, AnswerRow, Label, fix_rows, with_id
+from swarmdrill._internal.request.drill_file import DisasterName
 
 NO_FAULTS_CAVEAT = message("What happens when a backup goes wrong. No faults were tested: add `--fault=all`.")
 FAULTS_STATEMENT = message("Under each fault, the procedure kept the properties that the table marks with ✓.")
@@ -96,7 +96,7 @@ def list_answers(report: FaultReport, name: str) -> Iterator[Answer]:
             yield Answer(message("! {name}: unknown under the fault {fault}", name=name, fault=fault.value), rows)
 
 
-def _rows(results: Sequence[FaultReport | TrialResult]) -> Iterator[Row]:
+def _rows(results: Sequence[FaultReport | TrialResult]) -> Iterator[AnswerRow]:
     for result in results:
         for finding in (each for each in result.findings if not each.is_consequence):
             yield Label.FAILED, with_id(finding.text, finding.id)
@@ -110,7 +110,7 @@ def _rows(results: Sequence[FaultReport | TrialResult]) -> Iterator[Row]:
     yield from fix_rows(each.advice for result in results for each in result.findings if not each.is_consequence)
 
 
-def passed_rows(report: FaultReport) -> Iterator[Row]:
+def passed_rows(report: FaultReport) -> Iterator[AnswerRow]:
     """Yield the faults that passed, and the reasons why any were not fully checked."""
     table = report.table()
     holding = [fault for fault in table if overall_status(report, fault) is CheckStatus.HOLDS]

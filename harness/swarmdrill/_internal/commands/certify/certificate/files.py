@@ -17,10 +17,9 @@ from swarmdrill._internal.commands.certify.certificate import page
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
 from swarmdrill._internal.judge import recording
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.pipeline.request.fields import to_one_line
-from swarmdrill._internal.reports import owned_files
+from swarmdrill._internal.reports import owned_files, signature
+from swarmdrill._internal.request.drill_file import DisasterName
+from swarmdrill._internal.request.fields import to_one_line
 
 CERTIFICATE_FILE = "certificate.json"
 ENVELOPE_FILE = "certificate.dsse.json"  # the signature, as a DSSE envelope

@@ -15,13 +15,13 @@ from swarmdrill._internal.commands.certify.step_errors import without_harmless_e
 from swarmdrill._internal.judge.faults.names import Property
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import Coverage
-from swarmdrill._internal.pipeline import measurements
+from swarmdrill._internal.pipeline import durations
 from swarmdrill._internal.pipeline.outcome import Costs
-from swarmdrill._internal.pipeline.request.disaster_traits import StateImpact, traits_of
 from swarmdrill._internal.reports import templates, timing_chart
 from swarmdrill._internal.reports.answer import Answer
 from swarmdrill._internal.reports.timeline import lanes
 from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
+from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
 
 _PACKAGE = "swarmdrill._internal.commands.certify.certificate"
 ALLURE_REPORT = "html/index.html"  # relative to the page
@@ -138,12 +138,12 @@ def _quorum_notes(certificate: Certificate, result: DisasterResult) -> Iterator[
 
 def _measurement_cells(costs: Costs, *, has_rpo: bool) -> Iterator[str]:
     """Yield a table row: RTO, RPO, management outage, service outage, degraded service, and the backup's size."""
-    outages = map(measurements.longest_outage, (costs.management, costs.service_outage, costs.services))
-    recovery_points = [measurements.rpo(costs)] if has_rpo else []
-    for duration in (measurements.rto(costs), *recovery_points, *outages):
+    outages = map(durations.longest_outage, (costs.management, costs.service_outage, costs.services))
+    recovery_points = [durations.rpo(costs)] if has_rpo else []
+    for duration in (durations.rto(costs), *recovery_points, *outages):
         yield duration.formatted if duration else _NO_VALUE
     size = costs.backup_bytes
-    yield _NO_VALUE if size is None else measurements.format_size(size)
+    yield _NO_VALUE if size is None else durations.format_size(size)
 
 
 def _phase_svgs(result: DisasterResult, language: str) -> Iterator[str]:

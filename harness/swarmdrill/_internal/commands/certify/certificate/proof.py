@@ -5,13 +5,13 @@ from dataclasses import replace
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.certify.certificate.document import Certificate
+from swarmdrill._internal.commands.certify.faults.outcome import FaultOutcome
 from swarmdrill._internal.judge.missing_proof import ADD_VOLUMES_LOST, PARTLY_DESTROYED
 from swarmdrill._internal.judge.proof import MissingProof, list_refusals, merge_missing
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.disaster_traits import DataImpact, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import Drill
+from swarmdrill._internal.request.disaster_traits import DataImpact, traits_of
+from swarmdrill._internal.request.drill_file import Drill
 
 
 def add_missing_proof(

@@ -13,15 +13,15 @@ from swarmdrill._internal.commands.certify.certificate.document import (
     build_certificate,
 )
 from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
+from swarmdrill._internal.commands.certify.faults.outcome import FaultReport
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.proof import lacks_only_proof, without_refusals
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.pipeline.faults.outcome import FaultReport
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.drill_file import Disaster, LoadedDrill
-from swarmdrill._internal.pipeline.request.faults import includes_all
-from swarmdrill._internal.reports.answer import Answer, Label, Row
+from swarmdrill._internal.reports.answer import Answer, AnswerRow, Label
 from swarmdrill._internal.reports.proof import proof_rows
+from swarmdrill._internal.request.drill_file import Disaster, LoadedDrill
+from swarmdrill._internal.request.faults import includes_all
 
 _ONE_MANAGER, _FIRST_MANAGER = Disaster.ONE_MANAGER_LOST, "manager1"
 _MARKS = {
@@ -78,7 +78,7 @@ def answer_attempt(drill: LoadedDrill, outcome: DrillOutcome, managers: int, nam
     """Return the summary of one attempt at one disaster, which says nothing about the rest of the drill."""
     lab = {"managers": str(managers)}
     unsigned = build_certificate(drill, (), [outcome.disaster], [outcome], lab, trial_count=1, repeat_command="")
-    unsigned = add_missing_proof(unsigned, drill.drill, [outcome])
+    unsigned = add_missing_proof(unsigned, drill.spec, [outcome])
     (answer,) = list_answers(replace(unsigned, left_out=()), names)
     return replace(answer, rows=[(label, text) for label, text in answer.rows if label is not Label.NEXT])
 
@@ -95,7 +95,7 @@ def _answer_disaster(certificate: Certificate, result: DisasterResult, names: Se
     return Answer(headline, rows, result.disaster.value)
 
 
-def _lost_machine_rows(results: Iterable[DisasterResult | FaultReport]) -> list[Row]:
+def _lost_machine_rows(results: Iterable[DisasterResult | FaultReport]) -> list[AnswerRow]:
     return Label.NOTE.rows(
         message("{disaster} destroyed {machines:,}", disaster=each.disaster.value, machines=each.lost_machines)
         for each in results
@@ -111,7 +111,7 @@ def _overall_headline(certificate: Certificate) -> Message:
     return message("✗ {name}: the drill failed, for the reasons above", name=certificate.name)
 
 
-def _passed_rows(certificate: Certificate) -> Iterator[Row]:
+def _passed_rows(certificate: Certificate) -> Iterator[AnswerRow]:
     passed = [each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES]
     has_failed = certificate.verdict not in (DrillVerdict.RESTORES, DrillVerdict.UNKNOWN)
     if not has_failed and not any(_has_own_answer(certificate, each) for each in certificate.disasters):

@@ -13,19 +13,19 @@ from swarmdrill._internal.commands.certify.retry.edits import Inputs
 from swarmdrill._internal.commands.certify.retry.saved_disaster import SavedDisaster
 from swarmdrill._internal.commands.certify.retry.saved_machines import SavedMachine
 from swarmdrill._internal.commands.certify.run import CausedDisaster, run_drill, run_restore_again
+from swarmdrill._internal.execution.file_transfer import send_files
+from swarmdrill._internal.execution.images.exports import discard_exported_images, list_host_images
+from swarmdrill._internal.execution.steps import PROCEDURE_DIRECTORY
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.lab.swarm.reset import reset
 from swarmdrill._internal.pipeline.context import DrillContext, DrillRequest
-from swarmdrill._internal.pipeline.execution.file_transfer import send_files
-from swarmdrill._internal.pipeline.execution.images.exports import discard_exported_images, list_host_images
-from swarmdrill._internal.pipeline.execution.steps import PROCEDURE_DIRECTORY
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
-from swarmdrill._internal.pipeline.request.disaster_traits import LostMachines, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import DisasterName
-from swarmdrill._internal.pipeline.stacks.images import name_on_host
+from swarmdrill._internal.request.disaster_traits import LostMachines, traits_of
+from swarmdrill._internal.request.drill_file import DisasterName
+from swarmdrill._internal.request.stacks.images import name_on_host
 
 _LAB_ERRORS = (ConditionNotMet, DaemonError, LabBroken)
 
@@ -147,7 +147,7 @@ class Attempts:
     def _save_disaster(self, caused: CausedDisaster) -> None:
         if not traits_of(self.disaster).is_repeatable:
             self._after_disaster = message("{disaster} needs the intact system", disaster=self.disaster.value)
-        elif caused.deployment.context.drill.procedure:
+        elif caused.deployment.context.spec.procedure:
             self._after_disaster = message("a Python procedure has one object for its backup and its restore")
         else:
             try:
@@ -167,7 +167,7 @@ class Attempts:
     def _read_edited_inputs(self, request: DrillRequest) -> Inputs:
         inputs = self._read_inputs(request)
         edits = inputs.list_lab_edits(self._inputs)
-        if self.disaster not in request.drill.drill.disaster_names:
+        if self.disaster not in request.drill.spec.disaster_names:
             edits.append("disasters")
         if edits:
             raise UsageProblem(message("Your edit of {names:,} needs a new lab.", names=edits))

@@ -5,12 +5,12 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
+from swarmdrill._internal.execution import servers
+from swarmdrill._internal.execution.provisioning import carried_path
+from swarmdrill._internal.execution.steps import PROCEDURE_DIRECTORY
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.execution import servers
-from swarmdrill._internal.pipeline.execution.provisioning import carried_path
-from swarmdrill._internal.pipeline.execution.steps import PROCEDURE_DIRECTORY
-from swarmdrill._internal.pipeline.request.drill_file import Step
-from swarmdrill._internal.pipeline.stacks.shares import plan_shares
+from swarmdrill._internal.request.drill_file import Step
+from swarmdrill._internal.request.stacks.shares import plan_shares
 
 _LAB_KEYS = ("lab", "client", "servers")
 # Nothing before the restore of one trial depends on these.
@@ -23,7 +23,7 @@ class Inputs:
 
     def __init__(self, request: DrillRequest, image_ids: Mapping[str, str]) -> None:
         self.request = request
-        loaded, self._drill = request.drill, request.drill.drill
+        loaded, self._drill = request.drill, request.drill.spec
         self.carried_files = {  # by their paths below /opt/procedure
             str(Path(carried_path(entry), file.relative_to(loaded.resolve_path(entry)))): file
             for entry in self._drill.carry

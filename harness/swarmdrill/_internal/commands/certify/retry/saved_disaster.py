@@ -8,8 +8,11 @@ from dataclasses import replace
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.certify.faults.repair import Operator
 from swarmdrill._internal.commands.certify.retry.saved_machines import SavedMachine, docker_lines
 from swarmdrill._internal.commands.certify.run import CausedDisaster, repeat_disaster
+from swarmdrill._internal.data.containers import RunningContainer, running_containers
+from swarmdrill._internal.execution.roles import wait_for_leader
 from swarmdrill._internal.judge.objects import compare_states, find_new_members, find_node_changes
 from swarmdrill._internal.judge.observation import OWN_PREFIX
 from swarmdrill._internal.judge.state import ClusterState
@@ -17,11 +20,8 @@ from swarmdrill._internal.lab.swarm.api.lists import SERVICES, Document
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.observer import read_user_objects
 from swarmdrill._internal.pipeline.context import DrillContext, DrillRequest
-from swarmdrill._internal.pipeline.data.containers import RunningContainer, running_containers
-from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
-from swarmdrill._internal.pipeline.faults.repair import Operator
-from swarmdrill._internal.pipeline.request.disaster_traits import DataImpact, traits_of
 from swarmdrill._internal.pipeline.settle_wait import wait_for_reactions
+from swarmdrill._internal.request.disaster_traits import DataImpact, traits_of
 
 _ANONYMOUS_VOLUME = re.compile("[0-9a-f]{64}")
 _REMOVAL_ORDER = ("service", "secret", "config", "network")
@@ -102,7 +102,7 @@ class SavedDisaster:
         context.cluster.on_each(self._remove_new_images_and_volumes, context.cluster.machines)
 
     def _remove_new_images_and_volumes(self, node: Machine) -> None:
-        if not self._context.drill.servers.registry:  # with one, Swarm pulls images whenever a task moves
+        if not self._context.spec.servers.registry:  # with one, Swarm pulls images whenever a task moves
             self._machines[node.name].remove_new_images()
         added = _list_volumes(node) - self._volumes[node.name] - {each.name for each in self._wiped_stores}
         if named := [each for each in added if not _ANONYMOUS_VOLUME.fullmatch(each)]:

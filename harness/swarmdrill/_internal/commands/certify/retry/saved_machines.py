@@ -9,13 +9,13 @@ from importlib.resources import files
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.certify.faults.destinations import S3_MIRROR, sync_s3_mirror
 from swarmdrill._internal.lab.servers.shares import list_shares, mount_shares, require_own
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.backups.transfer import COPY_TIMEOUT_SECONDS
+from swarmdrill._internal.pipeline.backup_transfer import COPY_TIMEOUT_SECONDS
 from swarmdrill._internal.pipeline.context import DrillContext
-from swarmdrill._internal.pipeline.faults.destinations import S3_MIRROR, sync_s3_mirror
 
-_PROGRAM = files("swarmdrill._internal.pipeline") / "on_machines" / "rewind-files"
+_PROGRAM = files("swarmdrill._internal.execution") / "on_machines" / "rewind-files"
 _ROOTS = ("/", "/dev/shm", "/run/*lock*", S3_MIRROR)
 # The running system, Docker and the lab own these.
 _SYSTEM_PATHS = (
@@ -59,7 +59,7 @@ class SavedMachine:
     ) -> None:
         self.machine = machine
         self._is_node = machine != context.roles.client
-        self._has_s3 = not self._is_node and context.drill.servers.s3 is not None
+        self._has_s3 = not self._is_node and context.spec.servers.s3 is not None
         self._data_root = machine.data_root()
         engine_paths = [f"{self._data_root}/{each}" for each in _ENGINE_ENTRIES]
         self._cluster, self._shares = context.cluster, list_shares(context.cluster.lab)

@@ -6,7 +6,7 @@ from typing import Any
 
 from swarmdrill._internal.backup.inspector.inspection import Inspection
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL_PREFIX, ROLE, Constraint
+from swarmdrill._internal.request.stacks.constraints import HOSTNAME, LABEL_PREFIX, ROLE, Constraint
 
 Document = Mapping[str, Any]
 Documents = Sequence[Document]

@@ -13,13 +13,13 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
 from swarmdrill._internal.commands.upgrade.report.checks import MINOR_SCOPES, summarize_minor_risks
 from swarmdrill._internal.commands.upgrade.report.task_changes import describe_task_changes
+from swarmdrill._internal.execution.docker_failures import is_secrets_remount_race
 from swarmdrill._internal.judge.proof import without_refusals
 from swarmdrill._internal.judge.results import Coverage, CoverageRow
 from swarmdrill._internal.judge.wording import describe_consequence, not_checked_lines, select_relevant
-from swarmdrill._internal.pipeline.docker_failures import is_secrets_remount_race
-from swarmdrill._internal.pipeline.stacks.substitutes import ROUTINE_CHANGES
-from swarmdrill._internal.reports.answer import Answer, Label, Row, fix_rows, with_id
+from swarmdrill._internal.reports.answer import Answer, AnswerRow, Label, fix_rows, with_id
 from swarmdrill._internal.reports.proof import proof_rows
+from swarmdrill._internal.request.stacks.substitutes import ROUTINE_CHANGES
 
 ROLLBACK_METHOD_LABELS = {
     RollbackMethod.ENGINES: message("downgrade only"),
@@ -57,7 +57,7 @@ def qualifies_decision(gap: str) -> bool:
     return gap.startswith(("substituted: ", "blocked: ")) and not gap.endswith(ROUTINE_CHANGES)
 
 
-def _reason_rows(outcome: UpgradeOutcome) -> Iterator[Row]:
+def _reason_rows(outcome: UpgradeOutcome) -> Iterator[AnswerRow]:
     for reason in without_refusals(outcome.reasons, outcome.missing_proof):
         if reason in outcome.consequences:
             yield Label.CONSEQUENCE, describe_consequence(reason)
@@ -148,7 +148,7 @@ def _describe_docker_error(error: str, decision: Decision) -> Message:
     return message("{first} {second}", first=message("Docker itself failed:"), second=error)
 
 
-def _check_warning_rows(outcome: UpgradeOutcome) -> Iterator[Row]:
+def _check_warning_rows(outcome: UpgradeOutcome) -> Iterator[AnswerRow]:
     distinct = {(each.id, each.found): each for each in _select_checks(outcome, CheckResult.WARNING)}
     for check in distinct.values():
         yield Label.WARNING, with_id(_describe_check(check), check.id)

@@ -34,8 +34,7 @@ from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHE
 from swarmdrill._internal.judge.wording import (
     not_checked_lines,
 )
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.reports import markdown, owned_files, templates
+from swarmdrill._internal.reports import markdown, owned_files, signature, templates
 from swarmdrill._internal.reports.answer import PLAIN, Answer, Label, Style, format_details
 from swarmdrill._internal.reports.proof import qualify_headline
 

@@ -8,8 +8,8 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.move_plan import LEADER, Move, SwarmSize, format_moves
 from swarmdrill._internal.commands.upgrade.request import Depth, UpgradeRequest
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy
-from swarmdrill._internal.pipeline.execution.steps import title_of
-from swarmdrill._internal.pipeline.request.drill_file import Step, UpgradeSection
+from swarmdrill._internal.execution.steps import title_of
+from swarmdrill._internal.request.drill_file import Step, UpgradeSection
 
 # Translated to ASCII in Japanese, where these characters have ambiguous width.
 _TREE_PREFIXES = (message("├── "), message("└── "), message("│   "))

@@ -17,6 +17,10 @@ from swarmdrill._internal.commands.upgrade.restored.services import OnFailures, 
 from swarmdrill._internal.commands.verify.listening import Listener, nat_command
 from swarmdrill._internal.commands.verify.plan import MANAGEMENT_PORT
 from swarmdrill._internal.commands.verify.restore import restoring_managers
+from swarmdrill._internal.execution import network
+from swarmdrill._internal.execution.procedure import UserProcedure
+from swarmdrill._internal.execution.roles import MachineRoles, wait_for_leader, wait_for_members
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, Observation
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.formation import join
@@ -24,10 +28,6 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.views import read_manager_view
 from swarmdrill._internal.members import conditions, membership
 from swarmdrill._internal.observe.observer import read_node_ids, read_user_objects
-from swarmdrill._internal.pipeline.execution import network
-from swarmdrill._internal.pipeline.execution.procedure import UserProcedure
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles, wait_for_leader, wait_for_members
-from swarmdrill._internal.pipeline.execution.steps import StepRun
 
 _ROUTE_SCRIPT_PATH = "/usr/local/sbin/backup-addresses"
 _SYSTEMD_DROP_IN = "/etc/systemd/system/docker.service.d/backup-addresses.conf"
@@ -50,7 +50,7 @@ def restore_swarm_copy(
     backup_by_machine = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
     managers = [*backup_by_machine]  # only the restored ones
     # Isolate through the provider, outside the machines, so that replacement machines are isolated too.
-    network.isolate(context.drill.lab, cluster.lab)
+    network.isolate(context.spec.lab, cluster.lab)
     backup_addresses = {machine: backup.address for machine, backup in backup_by_machine.items()}
     listeners = {machine: backup.listener for machine, backup in backup_by_machine.items()}
     add_routes = partial(route_backup_addresses, backup_addresses=backup_addresses, listeners=listeners)

@@ -14,6 +14,8 @@ from swarmdrill._internal.commands.upgrade.restored import specs
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy
 from swarmdrill._internal.commands.verify.images import load_archives
 from swarmdrill._internal.commands.verify.service_startup import TIMEOUT_WITHOUT_ERROR
+from swarmdrill._internal.execution.health import require_healthy_lab
+from swarmdrill._internal.execution.health_intervals import IntervalShortener
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.observation import OWN_PREFIX, Service
 from swarmdrill._internal.lab.swarm.api.lists import SERVICES
@@ -22,8 +24,6 @@ from swarmdrill._internal.lab.swarm.replies import OUT_OF_SEQUENCE, Reply
 from swarmdrill._internal.members import conditions
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS
-from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
-from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.recovery import wait_for_services
 
 _TRACE_REASON = message("adapt the services to the lab")

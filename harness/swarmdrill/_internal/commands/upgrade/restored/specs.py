@@ -9,7 +9,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, constraints, lookup, satisfies_constraints
 from swarmdrill._internal.commands.upgrade.restored.plan import is_active
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
-from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, ROLE, Constraint
+from swarmdrill._internal.request.stacks.constraints import LABEL_PREFIX, ROLE, Constraint
 
 Spec = dict[str, Any]
 # The ports of the nodes' SSH server and of the probe service (workload/probe.yaml).

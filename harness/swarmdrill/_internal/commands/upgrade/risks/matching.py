@@ -14,8 +14,8 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckR
 from swarmdrill._internal.commands.upgrade.preflight.configuration import effective_min_api
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, SwarmFacts
 from swarmdrill._internal.commands.upgrade.risks.fields import is_field_path, match_fields
-from swarmdrill._internal.commands.upgrade.risks.patterns import Value, all_of, any_of, matches, matches_image
-from swarmdrill._internal.commands.upgrade.risks.rules import RUNTIMES, Condition, Rule, RuleSet
+from swarmdrill._internal.commands.upgrade.risks.patterns import FieldValue, all_of, any_of, matches, matches_image
+from swarmdrill._internal.commands.upgrade.risks.rules import RUNTIMES, Rule, RuleCondition, RuleSet
 from swarmdrill._internal.commands.upgrade.risks.subjects import (
     Subject,
     config_attributes,
@@ -77,7 +77,7 @@ def check_risks(
     known_nodes = next((each.nodes for each in readable_sources if each.nodes), ())
 
     def match_rules(
-        subjects: Iterable[Subject], source: str, nodes: Sequence[Document], config: Mapping[str, Value]
+        subjects: Iterable[Subject], source: str, nodes: Sequence[Document], config: Mapping[str, FieldValue]
     ) -> list[Check]:
         """Test the subjects, giving each the attributes of `nodes` and `config` too."""
         shared = {"min_api": min_api, **node_attributes(nodes, target_version, previous_version), **config}
@@ -157,7 +157,7 @@ def _check_source(
     rule_set: RuleSet,
     change: _VersionChange,
     subjects: Iterable[Subject],
-    shared_attributes: Mapping[str, Value],
+    shared_attributes: Mapping[str, FieldValue],
     source: str,
 ) -> list[Check]:
     """Return the matches of all rules in one source, or a pass if there are none and the rules cover the target."""
@@ -247,7 +247,7 @@ def _exists_already(rule: Rule, change: _VersionChange, subject: Subject) -> boo
     return all(change.changed_attributes.isdisjoint(tests) for tests in (*reasons, *rule.unless))
 
 
-def _condition_holds(condition: Condition, subject: Subject) -> bool | None:
+def _condition_holds(condition: RuleCondition, subject: Subject) -> bool | None:
     return any_of(_alternative_holds(each, subject) for each in condition)
 
 

@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 
 from swarmdrill._internal.host.tools import format_version, parse_version
 
-Value = str | bool | Sequence[str] | None  # None is an unknown value
+FieldValue = str | bool | Sequence[str] | None  # None is an unknown value
 DOCKER_HUB = "docker.io"
 _DOCKER_HUB_PREFIX = re.compile(r"^((index|registry-1)\.)?docker\.io/")
 _OPERATORS = {"<": operator.lt, "<=": operator.le, "=": operator.eq, ">=": operator.ge, ">": operator.gt}
@@ -57,7 +57,7 @@ def is_exclusion(pattern: str) -> bool:
     return bool(_EXCLUSION.match(pattern))
 
 
-def matches(value: Value, patterns: Sequence[str]) -> bool | None:
+def matches(value: FieldValue, patterns: Sequence[str]) -> bool | None:
     """Whether the value, or any item of it, matches one of the patterns and none of the exclusions (`!GLOB`)."""
     if value is None:
         return None

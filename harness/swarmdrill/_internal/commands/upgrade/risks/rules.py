@@ -31,7 +31,7 @@ BUILT_IN_RULES_DIRECTORY = Path(__file__).with_name("builtin")
 RUNTIMES = ("containerd", "runc")
 # A condition lists alternatives, of which one must hold. Each maps attributes to patterns, and holds if all its
 # attributes match. So `[{}]` always holds, and `[]` never does.
-Condition = Sequence[Mapping[str, Sequence[str]]]
+RuleCondition = Sequence[Mapping[str, Sequence[str]]]
 
 
 @dataclass(frozen=True)
@@ -39,9 +39,9 @@ class Rule:
     id: str
     kind: str  # the kind of object that the rule applies to, such as "service"
     versions: Sequence[str]  # the ranges of affected target versions
-    when: Condition  # selects objects; empty if the rule is disabled
-    unless: Condition  # exempts selected objects
-    certain: Condition  # a match is an error if this holds, otherwise a warning
+    when: RuleCondition  # selects objects; empty if the rule is disabled
+    unless: RuleCondition  # exempts selected objects
+    certain: RuleCondition  # a match is an error if this holds, otherwise a warning
     symptom: str
     remedy: str
     source: str
@@ -174,7 +174,7 @@ def _parse_text(table: Mapping[str, object], key: str) -> str:
     return escape_unprintable(collapse_whitespace(value))
 
 
-def _parse_condition(field: str, value: object, kind: str) -> Condition:
+def _parse_condition(field: str, value: object, kind: str) -> RuleCondition:
     if isinstance(value, bool):
         return [{}] if value else []  # always or never
     alternatives = _as_list(value)

@@ -9,7 +9,13 @@ from dataclasses import dataclass, field
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, SwarmFacts, engine_version, lookup, subnets
-from swarmdrill._internal.commands.upgrade.risks.patterns import Value, as_text, image_registry, matches, split_image
+from swarmdrill._internal.commands.upgrade.risks.patterns import (
+    FieldValue,
+    as_text,
+    image_registry,
+    matches,
+    split_image,
+)
 from swarmdrill._internal.host.tools import parse_version
 
 CONFIG_PREFIX = "config."
@@ -48,7 +54,7 @@ class Subject:
 
     kind: str
     name: str
-    attributes: Mapping[str, Value]
+    attributes: Mapping[str, FieldValue]
     digest: str = ""  # of a service's image; rules can test it only as a part of `image`
     # Engine API objects for field paths: `container.Mounts`, for example, is looked up in documents["container"].
     documents: Document = field(default_factory=dict, repr=False)
@@ -87,7 +93,7 @@ def current_versions(nodes: Sequence[Document], previous_version: str) -> list[s
     return [previous_version] if previous_version else sorted({*map(engine_version, nodes)})
 
 
-def node_attributes(nodes: Sequence[Document], target_version: str, previous_version: str) -> dict[str, Value]:
+def node_attributes(nodes: Sequence[Document], target_version: str, previous_version: str) -> dict[str, FieldValue]:
     """Return the attributes that depend on the nodes. `previous_version`, if given, overrides what they run."""
     versions = current_versions(nodes, previous_version)
     target = parse_version(target_version)
@@ -103,9 +109,9 @@ def node_attributes(nodes: Sequence[Document], target_version: str, previous_ver
     }
 
 
-def config_attributes(config: Document, prefix: str = CONFIG_PREFIX) -> dict[str, Value]:
+def config_attributes(config: Document, prefix: str = CONFIG_PREFIX) -> dict[str, FieldValue]:
     """Flatten daemon.json into `config.KEY` attributes. The value of an object is the list of its keys."""
-    attributes: dict[str, Value] = {}
+    attributes: dict[str, FieldValue] = {}
     for key, value in config.items():
         attributes[prefix + key] = [*map(as_text, value)] if isinstance(value, dict | list) else as_text(value)
         if isinstance(value, dict):
@@ -157,7 +163,7 @@ def _mounted_volumes(facts: SwarmFacts) -> Iterator[Document]:
                 }
 
 
-def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
+def _service_attributes(spec: Document, min_api: str) -> dict[str, FieldValue]:
     container = lookup(spec, "TaskTemplate.ContainerSpec") or {}
     repository, tag, _ = split_image(container.get("Image", ""))
     env_entries = (each.partition("=") for each in container.get("Env") or ())

@@ -12,13 +12,13 @@ from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.drill.layout import BackupPart, measure_backup
 from swarmdrill._internal.commands.verify.drill.request import RealBackupRequest
+from swarmdrill._internal.data.kept_volumes import keep_path
+from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.servers import s3
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.data.kept_volumes import keep_path
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles
+from swarmdrill._internal.request.declared import DeclaredData
 
 COPY_SECONDS = 86400
 _MOUNT_POINT = "/source"
@@ -37,11 +37,11 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> dict[BackupP
     machines = {each.name: each for each in roles.all_machines}
     lab = roles.cluster.lab
     declared = DeclaredData(request.drill, request.stacks)
-    sftp = request.drill.drill.servers.sftp  # the settings of the lab's SFTP server, if it has one
+    sftp = request.drill.spec.servers.sftp  # the settings of the lab's SFTP server, if it has one
     with trace.phase("copy the backup into the lab"):
         for part in request.parts:  # each is a file or directory of the backup, with its destination
             if part.kind == "s3":
-                script = files("swarmdrill._internal.pipeline") / "on_machines/fill-bucket"
+                script = files("swarmdrill._internal.execution") / "on_machines/fill-bucket"
                 program = script.read_text(encoding="utf-8")
                 command = ("python3", "-Ic", program, _MOUNT_POINT, f"{s3.FILER_URL}/buckets/{part.target}/")
                 _run_helper(lab, part, command, network=f"container:{container_name(lab, part.machine)}")

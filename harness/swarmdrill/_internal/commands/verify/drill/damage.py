@@ -4,9 +4,9 @@ import re
 from collections.abc import Callable
 from dataclasses import replace
 
+from swarmdrill._internal.execution.background import search_output
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.execution.background import search_output
-from swarmdrill._internal.pipeline.execution.steps import StepRun
 
 # Both Python and `grep --extended-regexp` read this pattern.
 DAMAGE_PATTERN = "|".join(

@@ -16,17 +16,17 @@ from datetime import UTC, datetime
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
 from swarmdrill._internal.commands.verify.drill.query_output import is_null_or_error, read_number, read_time
+from swarmdrill._internal.data.containers import RunningContainer, running_containers
+from swarmdrill._internal.data.nodes import READ_SECONDS
+from swarmdrill._internal.execution.background import read_watcher_log, start_watcher
 from swarmdrill._internal.judge.data_model import ON_SHARE
 from swarmdrill._internal.judge.expectation_model import QueryOutcome, RestoredQuery, RestoredVolume, VolumeContent
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import FIND_DATA_ROOT, Machine
 from swarmdrill._internal.observe.engine_state import dockerd_pids
-from swarmdrill._internal.pipeline.data.containers import RunningContainer, running_containers
-from swarmdrill._internal.pipeline.data.declared import DeclaredData, Mount
-from swarmdrill._internal.pipeline.data.nodes import READ_SECONDS
-from swarmdrill._internal.pipeline.execution.background import read_watcher_log, start_watcher
-from swarmdrill._internal.pipeline.request.drill_file import Query
+from swarmdrill._internal.request.declared import DeclaredData, Mount
+from swarmdrill._internal.request.drill_file import Query
 
 _QUERY_TIMEOUT_SECONDS = 300
 _MAX_OUTPUT_BYTES = 300

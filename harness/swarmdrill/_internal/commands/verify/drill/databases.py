@@ -2,14 +2,14 @@
 
 from collections.abc import Collection
 
+from swarmdrill._internal.agent.protocol import ReadRequest
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
+from swarmdrill._internal.data.containers import running_containers
+from swarmdrill._internal.data.databases import remote
+from swarmdrill._internal.data.databases.discovery import FoundDatabase, find_databases, service_of
 from swarmdrill._internal.judge.expectation_model import DatabaseAccess, RestoredDatabase
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.pipeline.data.containers import running_containers
-from swarmdrill._internal.pipeline.data.databases import remote
-from swarmdrill._internal.pipeline.data.databases.agent.protocol import ReadRequest
-from swarmdrill._internal.pipeline.data.databases.discovery import FoundDatabase, find_databases, service_of
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
+from swarmdrill._internal.request.declared import DeclaredData
 
 
 class DatabaseReader:
@@ -73,7 +73,7 @@ class DatabaseReader:
 
     def _has_placeholders(self) -> bool:
         """Return whether a password may be the lab's. A restored swarm state has the real secrets and variables."""
-        drill = self._declared.drill.drill
+        drill = self._declared.drill.spec
         return drill.judge.ids == "any" and bool(
             drill.external.secrets or drill.external.files or drill.external.variables
         )

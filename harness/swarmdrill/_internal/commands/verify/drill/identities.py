@@ -15,7 +15,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill.layout import CLIENT, BackupPart
 from swarmdrill._internal.commands.verify.listening import Listener
 from swarmdrill._internal.commands.verify.plan import manager_address
-from swarmdrill._internal.pipeline.request.drill_file import NodeSection, is_node_address
+from swarmdrill._internal.request.drill_file import NodeSection, is_node_address
 
 _HOSTNAME = re.compile(r"\w[\w.-]{0,63}", re.ASCII)
 

@@ -13,7 +13,7 @@ from swarmdrill._internal.lab.swarm.api.lists import SERVICES, Document
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, EngineRefused
-from swarmdrill._internal.pipeline.stacks.images import is_lab_registry, pinned_tag, registry_of
+from swarmdrill._internal.request.stacks.images import is_lab_registry, pinned_tag, registry_of
 
 _POLL_SECONDS = 3
 

@@ -9,7 +9,7 @@ from typing import Literal
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.pipeline.request.drill_file import Drill
+from swarmdrill._internal.request.drill_file import Drill
 
 CLIENT = "client"  # the lab machine outside the swarm, which runs the SFTP and S3 servers
 CLOCK_SKEW_SECONDS = 3600  # a file time further in the future than this is taken to be wrong

@@ -7,14 +7,14 @@ from dataclasses import dataclass, field
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.commands.verify.drill.identities import Identity
 from swarmdrill._internal.commands.verify.drill.request import RealBackupRequest
+from swarmdrill._internal.execution import network, provisioning
+from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.containers import firewall
 from swarmdrill._internal.lab.servers import units
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.execution import network, provisioning
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles
-from swarmdrill._internal.pipeline.request.fields import On
+from swarmdrill._internal.request.fields import On
 
 _SCRIPT = "/usr/local/sbin/swarmdrill-identity"
 # A systemd unit runs the script at every boot, because a step may reboot its machine.
@@ -40,7 +40,7 @@ class ProductionRoles(MachineRoles):
 
 def create_empty_machines(request: RealBackupRequest, cluster: Cluster, client: Machine) -> ProductionRoles:
     """Isolate the lab, then give the nodes their identities and an engine without a swarm. Raises LabBroken."""
-    network.isolate(request.drill.drill.lab, cluster.lab)
+    network.isolate(request.drill.spec.lab, cluster.lab)
     firewall.allow_foreign_addresses(registry.provider_of_lab(cluster.lab).host, cluster.lab.plan())
     identities = request.identities
     lab_addresses = {each.name: each.address for each in (*cluster.machines, client)}
@@ -90,7 +90,7 @@ def _choose_leader_and_follower(request: RealBackupRequest, managers: list[str])
     machines_with_backup = {each.machine for each in request.parts}
     # The role that takes the backup goes to a manager that holds the backup's files, if any does. Those sort first.
     backup_holder, *others = sorted(managers, key=lambda name: name not in machines_with_backup)
-    follower_takes_backup = any(step.on == On.ANY_FOLLOWER for step in request.drill.drill.backup)
+    follower_takes_backup = any(step.on == On.ANY_FOLLOWER for step in request.drill.spec.backup)
     if not others:
         return backup_holder, ""
     return (others[0], backup_holder) if follower_takes_backup else (backup_holder, others[0])
@@ -98,5 +98,5 @@ def _choose_leader_and_follower(request: RealBackupRequest, managers: list[str])
 
 def provision_machines(request: RealBackupRequest, roles: MachineRoles, listed_paths: list[str]) -> None:
     """Set up the machines as replacements after a disaster. `listed_paths` are left for the restore to fill."""
-    excluded = ["/"] if request.drill.drill.strict else listed_paths  # strict mode leaves every path to the restore
+    excluded = ["/"] if request.drill.spec.strict else listed_paths  # strict mode leaves every path to the restore
     provisioning.provision(request.drill, roles, roles.all_machines, stacks=request.stacks, excluded_paths=excluded)

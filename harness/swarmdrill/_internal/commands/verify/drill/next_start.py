@@ -10,13 +10,13 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.commands.verify.drill.databases import DatabaseReader
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
+from swarmdrill._internal.data.databases.first_start import START_SECONDS
 from swarmdrill._internal.judge.database_model import NextStart
 from swarmdrill._internal.judge.expectation_model import DatabaseAccess, RestoredDatabase
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.observe.observer import Observer
-from swarmdrill._internal.pipeline.data.databases.first_start import START_SECONDS
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.task_restarts import find_obstacle, restarting_tasks
+from swarmdrill._internal.request.declared import DeclaredData
 
 # The shares of its rows below which a database has lost its data. An application may work off a queue meanwhile.
 _KEPT_WITH_LOST_TABLES, _KEPT_BY_ANY_APPLICATION = 0.5, 0.01

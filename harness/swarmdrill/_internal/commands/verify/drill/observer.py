@@ -14,18 +14,18 @@ from swarmdrill._internal.commands.verify.drill.request import RealBackupRequest
 from swarmdrill._internal.commands.verify.report import RequirementKind
 from swarmdrill._internal.commands.verify.requirements import service_needs
 from swarmdrill._internal.commands.verify.service_startup import find_startup_blockers
+from swarmdrill._internal.execution.roles import MachineRoles
+from swarmdrill._internal.execution.task_output import select_task_output
 from swarmdrill._internal.judge.expectation_model import Expectations, ExpectedService
 from swarmdrill._internal.judge.observation import Observation, ProbeResult, Service
 from swarmdrill._internal.lab.swarm.api.lists import NETWORKS, NODES, Document
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.observer import Observer
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles
-from swarmdrill._internal.pipeline.execution.task_output import select_task_output
 from swarmdrill._internal.pipeline.monitoring import exec_probe, probe_counts
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
-from swarmdrill._internal.pipeline.request.drill_file import Probe
-from swarmdrill._internal.pipeline.stacks.resolved import Model, section
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.drill_file import Probe
+from swarmdrill._internal.request.stacks.resolved import Model, section
 
 # Probe rarely and wait long: these probes measure no outage, and real pages are slower than those with test data.
 _PROBE_INTERVAL_FACTOR = 10
@@ -59,7 +59,7 @@ class RealBackupObserver(Observer):
         self._monitor = Monitor(
             roles.cluster,
             roles.client,
-            request.drill.drill.probes,
+            request.drill.spec.probes,
             resolve_service=lambda name: [*self._declared.resolve_services(name), name],
             mark_file=roles.cluster.lab.directory / "mark",
             interval_factor=_PROBE_INTERVAL_FACTOR,

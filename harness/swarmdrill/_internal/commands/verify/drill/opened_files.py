@@ -10,9 +10,9 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Answer, done_if
 from swarmdrill._internal.commands.verify.drill.layout import BackupPart
 from swarmdrill._internal.commands.verify.drill.series import BackupFile
+from swarmdrill._internal.execution.background import install_units, read_watcher_log, start_watcher
+from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.execution.background import install_units, read_watcher_log, start_watcher
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 
 _WATCHER = "watch-opens"
 _READY = "ready"

@@ -20,8 +20,8 @@ from swarmdrill._internal.judge.proof import MissingProof, without_refusals
 from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import collect_advice, describe_consequence, not_checked_lines
-from swarmdrill._internal.pipeline import signature
-from swarmdrill._internal.reports.answer import PLAIN, Answer, Label, Row, Style, fix_rows, with_id
+from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports.answer import PLAIN, Answer, AnswerRow, Label, Style, fix_rows, with_id
 from swarmdrill._internal.reports.proof import proof_rows, qualify_headline
 
 RESULT_FILE = "verification.json"
@@ -30,7 +30,7 @@ _FORBID_EXTRA = ConfigDict(extra="forbid")
 
 
 @dataclass(frozen=True, config=_FORBID_EXTRA)
-class Finding:
+class StoredFinding:
     """A failure or a warning. `id` is one of the reasons of `certify`."""
 
     id: str
@@ -39,7 +39,7 @@ class Finding:
     is_warning: bool = False
     is_consequence: bool = False  # it probably follows from the cause listed before it
 
-    def as_row(self) -> Row:
+    def as_row(self) -> AnswerRow:
         text = message("{machine}: {line}", machine=self.machine, line=self.text) if self.machine else self.text
         if self.is_consequence:
             return Label.CONSEQUENCE, with_id(describe_consequence(text), self.id)
@@ -77,7 +77,7 @@ class DrillVerification:
     backup_written: datetime | None = None
     inputs: dict[str, str] = Field(default_factory=dict)
     nodes: dict[str, str] = Field(default_factory=dict)
-    findings: Sequence[Finding] = ()
+    findings: Sequence[StoredFinding] = ()
     unknown_causes: Sequence[RedactedText] = ()
     not_checked: Sequence[NotChecked] = ()
     assumptions: Sequence[RedactedText] = ()
@@ -108,7 +108,9 @@ def with_findings(result: DrillVerification, reasons: Sequence[Reason]) -> Drill
     findings, advice = [], []
     for reason, cause in pair_with_causes(reasons):
         is_warning = reason.severity is Severity.WARNING
-        findings.append(Finding(reason.id, reason.text, reason.machine, is_warning, is_consequence=cause is not None))
+        findings.append(
+            StoredFinding(reason.id, reason.text, reason.machine, is_warning, is_consequence=cause is not None)
+        )
         if not is_warning:
             advice.append((reason.id, "" if cause else reason.specific_advice or advice_for(reason.cause)))
     return replace(result, findings=findings, advice=collect_advice(advice))
@@ -135,7 +137,7 @@ def format_result(result: DrillVerification, reports_dir: Path, style: Style = P
     return Answer(qualified, [*answer_rows(result, reports_dir)]).format(style)
 
 
-def answer_rows(result: DrillVerification, reports_dir: Path) -> Iterator[Row]:
+def answer_rows(result: DrillVerification, reports_dir: Path) -> Iterator[AnswerRow]:
     yield from (each.as_row() for each in result.findings if not each.is_warning)
     yield from Label.WHY.rows(without_refusals(result.unknown_causes, result.missing_proof))
     yield from fix_rows(result.advice.values())

@@ -13,26 +13,26 @@ from swarmdrill._internal.commands.verify.drill.identities import Identity
 from swarmdrill._internal.commands.verify.drill.layout import CLIENT, BackupPart, BackupSize
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
 from swarmdrill._internal.commands.verify.drill.series import BackupFile
+from swarmdrill._internal.execution import servers
+from swarmdrill._internal.execution.steps import title_of
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.machines.containers.provider import Containers
-from swarmdrill._internal.pipeline.carried_scripts import read_carried_files
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.execution import servers
-from swarmdrill._internal.pipeline.execution.steps import title_of
-from swarmdrill._internal.pipeline.preflight import Preflight, find_unknown_step_nodes
-from swarmdrill._internal.pipeline.request.compose_file import Adaptation, ComposeFile
-from swarmdrill._internal.pipeline.request.disaster_traits import StateImpact, traits_of
-from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
-from swarmdrill._internal.pipeline.request.image_archives import require_loadable
-from swarmdrill._internal.pipeline.stacks.helper_images import add_named_images
-from swarmdrill._internal.pipeline.stacks.images import (
+from swarmdrill._internal.preflight.checks import Preflight, find_unknown_step_nodes
+from swarmdrill._internal.request.carried_scripts import read_carried_files
+from swarmdrill._internal.request.compose_file import Adaptation, ComposeFile
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
+from swarmdrill._internal.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.image_archives import require_loadable
+from swarmdrill._internal.request.stacks.helper_images import add_named_images
+from swarmdrill._internal.request.stacks.images import (
     ImageSources,
     Source,
     canonical_image,
     read_archived_volume_paths,
 )
-from swarmdrill._internal.pipeline.stacks.loading import load_stack
+from swarmdrill._internal.request.stacks.loading import load_stack
 
 _CREATES_SWARM = re.compile(r"swarm init|/swarm\b")  # a new one, or from a state directory
 
@@ -53,9 +53,9 @@ class RealBackupRequest:
 
 def isolated_drill(drill: LoadedDrill, archives: Sequence[Path]) -> LoadedDrill:
     """Return the drill with an isolated lab, even if it allows outside hosts, and with the image `archives` added."""
-    lab = drill.drill.lab.model_copy(update={"network": "isolated", "allow": []})
-    images = [*drill.drill.images, *(str(each.absolute()) for each in archives)]
-    return LoadedDrill(drill.file, drill.drill.model_copy(update={"lab": lab, "images": images}))
+    lab = drill.spec.lab.model_copy(update={"network": "isolated", "allow": []})
+    images = [*drill.spec.images, *(str(each.absolute()) for each in archives)]
+    return LoadedDrill(drill.file, drill.spec.model_copy(update={"lab": lab, "images": images}))
 
 
 def with_real_variables(drill: LoadedDrill, names: Sequence[str], environment: Mapping[str, str]) -> LoadedDrill:
@@ -65,11 +65,11 @@ def with_real_variables(drill: LoadedDrill, names: Sequence[str], environment: M
     unset_positions = [str(number) for number, name in enumerate(names, 1) if not environment.get(name)]
     if unset_positions:
         # The user may have typed a password instead of a name. So show only names from the drill, or else positions.
-        known = [name for name in names if not environment.get(name) and name in drill.drill.variables]
+        known = [name for name in names if not environment.get(name) and name in drill.spec.variables]
         shown_names = known or [message("option number {numbers:,}", numbers=unset_positions)]
         raise UsageProblem(message("--env names a variable that is not set: {names:,}", names=shown_names))
-    variables = drill.drill.variables | {name: environment[name] for name in names}
-    return LoadedDrill(drill.file, drill.drill.model_copy(update={"variables": variables}))
+    variables = drill.spec.variables | {name: environment[name] for name in names}
+    return LoadedDrill(drill.file, drill.spec.model_copy(update={"variables": variables}))
 
 
 def require_isolating_provider(settings: Settings) -> Containers:
@@ -93,7 +93,7 @@ def load_checked_stacks(
     Nothing is deployed, so what only a deployment needs is not checked, and a missing image is not a problem.
     """
     checks = Preflight()
-    spec = drill.drill
+    spec = drill.spec
     if spec.procedure:
         text = message("A Python procedure runs on this host, outside the lab's isolation. Write the restore as steps.")
         raise drill.file.error_at(("procedure",), text)
@@ -135,13 +135,13 @@ def _plan_images(images: Mapping[str, str], sources: ImageSources) -> Adaptation
 
 def _read_scripts(drill: LoadedDrill) -> Iterator[str]:
     carried = (content.decode(errors="replace") for _, content in read_carried_files(drill))
-    return chain((step.run for step in drill.drill.restore), carried)
+    return chain((step.run for step in drill.spec.restore), carried)
 
 
 def warn_of_missing_swarm(drill: LoadedDrill) -> Iterator[Message]:
     """Yield a warning if the restore is written for a swarm that still runs, which empty machines do not have."""
-    impacts = {traits_of(each).state for each in drill.drill.disaster_names}
-    scripts = chain(_read_scripts(drill), (step.run for step in drill.drill.provision))
+    impacts = {traits_of(each).state for each in drill.spec.disaster_names}
+    scripts = chain(_read_scripts(drill), (step.run for step in drill.spec.provision))
     if impacts <= {StateImpact.UNTOUCHED, StateImpact.DAMAGED} and not any(map(_CREATES_SWARM.search, scripts)):
         yield message(
             "The nodes start without a swarm, and no restore step seems to create one. Add steps that create the "
@@ -160,7 +160,7 @@ def list_public_names(
     drill: LoadedDrill, stacks: Mapping[str, ComposeFile], identities: Mapping[str, Identity]
 ) -> Iterator[str]:
     """Yield the names from the drill and its stacks that reports may show."""
-    spec = drill.drill
+    spec = drill.spec
     declared = DeclaredData(drill, stacks)
     yield from (CLIENT, "provision", "restore", *identities, *spec.servers.endpoints, *declared.images)
     yield from (text for each in identities.values() for text in (each.hostname, each.address))

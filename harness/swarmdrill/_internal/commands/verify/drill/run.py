@@ -36,6 +36,14 @@ from swarmdrill._internal.commands.verify.drill.verdict import (
     judge_restore,
     list_absent_nodes,
 )
+from swarmdrill._internal.execution import network, servers
+from swarmdrill._internal.execution.health import read_drill_health
+from swarmdrill._internal.execution.health_intervals import IntervalShortener
+from swarmdrill._internal.execution.prerequisites import create_shared_volumes
+from swarmdrill._internal.execution.resource_limits import describe_unenforced_limits
+from swarmdrill._internal.execution.roles import MachineRoles, current_leader
+from swarmdrill._internal.execution.service_steps import ProcedureRunner
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.data_model import ON_SHARE
 from swarmdrill._internal.judge.expectation_model import RestoredDatabase
 from swarmdrill._internal.judge.expected_databases import describe_counts
@@ -47,18 +55,10 @@ from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.execution import network, servers
-from swarmdrill._internal.pipeline.execution.health_intervals import IntervalShortener
-from swarmdrill._internal.pipeline.execution.prerequisites import create_shared_volumes
-from swarmdrill._internal.pipeline.execution.resource_limits import describe_unenforced_limits
-from swarmdrill._internal.pipeline.execution.roles import MachineRoles, current_leader
-from swarmdrill._internal.pipeline.execution.service_steps import ProcedureRunner
-from swarmdrill._internal.pipeline.execution.steps import StepRun
-from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
-from swarmdrill._internal.pipeline.share_checks import describe_emulated_shares
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
+from swarmdrill._internal.preflight.share_checks import describe_emulated_shares
+from swarmdrill._internal.request.declared import DeclaredData
 
 _TASK_LOG_LINES = 30
 
@@ -115,7 +115,7 @@ def _kill_machines(cluster: Cluster) -> None:
 def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome: RealBackupOutcome) -> None:
     """Copy the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
     cluster = roles.cluster
-    drill = request.drill.drill  # the parsed drill.yaml; `request.drill` also knows where it was loaded from
+    drill = request.drill.spec  # the parsed drill.yaml; `request.drill` also knows where it was loaded from
     concealer = request.private_log.concealer
     declared = DeclaredData(request.drill, request.stacks)  # the mounts and images that the drill and stacks name
     listed_binds = [each.name for each in listed_mounts(declared) if each.kind == "bind"]
@@ -194,17 +194,17 @@ def _run_restore_steps(
 ) -> Sequence[StepRun]:
     """Run the steps until one fails, which decides the verdict. Add the runner's remarks to `notes`."""
     declared = DeclaredData(request.drill, request.stacks)
-    runner = ProcedureRunner(servers.step_variables(request.drill.drill), declared.resolve_services, shortener)
+    runner = ProcedureRunner(servers.step_variables(request.drill.spec), declared.resolve_services, shortener)
     machines_by_name = {each.name: each for each in roles.all_machines}
     runs: list[StepRun] = []
-    for step in request.drill.drill.restore:
+    for step in request.drill.spec.restore:
         step_runs = runner.run("restore", [step], roles)
         for each in step_runs:
             runs.append(with_earlier_damage(each, machines_by_name[each.machine], request.private_log.write))
         if first_failure := next((each for each in check_steps(runs) if not each.allowed), None):
             trace.fail_step(first_failure.text)
             break
-    request.private_log.concealer.declare_public(*(step.on for step in request.drill.drill.restore))  # where they run
+    request.private_log.concealer.declare_public(*(step.on for step in request.drill.spec.restore))  # where they run
     notes += runner.remarks
     return runs
 
@@ -269,7 +269,7 @@ def _list_not_checked(declared: DeclaredData, observation: Observation) -> Itera
     listed_stores = declared.resolve_stores(*data.volumes, *data.binds) | declared.excluded_stores
     listed_or_queried = listed_stores.union(*map(declared.stores_for_query, data.queries))
     writable_stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
-    writable_stores -= {*declared.excluded_stores, *declared.drill.drill.keep}
+    writable_stores -= {*declared.excluded_stores, *declared.drill.spec.keep}
     read_services = [each.service for each in data.databases if not each.sqlite]
     read_services += [each.service for each in data.queries if each.volume is None]
     for service in {name for each in read_services for name in declared.resolve_services(each)}:

@@ -12,7 +12,7 @@ from pathlib import Path, PurePosixPath
 from swarmdrill._internal.backup.inspector.source import Exclusions
 from swarmdrill._internal.commands.verify.drill.file_names import FileKind, FileName, names_a_run, words_in
 from swarmdrill._internal.commands.verify.drill.layout import CLOCK_SKEW_SECONDS, BackupPart
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
+from swarmdrill._internal.request.declared import DeclaredData
 
 _MEMBER_KINDS = (FileKind.ARCHIVE, FileKind.DUMP, FileKind.SNAPSHOT)
 # What is often saved once, or only when it changes.

@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.commands.certify.advice.diagnosis import advise_on_errors, join_sentences
 from swarmdrill._internal.commands.verify.drill.damage import shows_damage
 from swarmdrill._internal.commands.verify.drill.privacy import (
     DAMAGED_BACKUP,
@@ -13,6 +12,7 @@ from swarmdrill._internal.commands.verify.drill.privacy import (
     paraphrase_error,
 )
 from swarmdrill._internal.commands.verify.report import BackupVerdict
+from swarmdrill._internal.execution.steps import StepRun, title_of
 from swarmdrill._internal.judge.attribution import TIMEOUT_CAUSES, find_culprit
 from swarmdrill._internal.judge.checks import SWARM_CHECKS, check_probes
 from swarmdrill._internal.judge.expectations import (
@@ -28,7 +28,7 @@ from swarmdrill._internal.judge.proof import MissingProof, ProofRule, list_refus
 from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.judge.recording import Recording
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.pipeline.execution.steps import StepRun, title_of
+from swarmdrill._internal.pipeline.advice.diagnosis import advise_on_errors, join_sentences
 
 REAL_BACKUP_CHECKS = (*SWARM_CHECKS, check_expected_services, check_probes, check_expected_data)
 # The advice that differs from that of `certify`, which has a baseline and shows the steps' output.

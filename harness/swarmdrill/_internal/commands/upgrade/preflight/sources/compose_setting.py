@@ -6,7 +6,7 @@ from typing import Any
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
+from swarmdrill._internal.request.compose_file import ComposeFile
 
 # Matches $NAME, ${NAME} and ${NAME:?error}. It also consumes the escape $$, so that $$NAME is not taken for a variable.
 _VARIABLE_WITHOUT_DEFAULT = re.compile(r"\$\$|\$\w+|\$\{\w+(?::?\?[^}]*)?\}")

@@ -6,13 +6,13 @@ from dataclasses import replace
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, SwarmFacts, lookup
+from swarmdrill._internal.execution.roles import wait_for_leader
 from swarmdrill._internal.lab.swarm.api.lists import CLUSTER_VOLUMES, NETWORKS, NODES, SERVICES
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.data.declared import DeclaredData
-from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
-from swarmdrill._internal.pipeline.stacks.resolved import section
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.stacks.resolved import section
 
 
 def read_lab(cluster: Cluster) -> SwarmFacts:

@@ -13,7 +13,7 @@ from swarmdrill._internal.commands.upgrade.preflight.facts import Document, Swar
 from swarmdrill._internal.commands.upgrade.preflight.sources import compose_fields as fields
 from swarmdrill._internal.commands.upgrade.preflight.sources.compose_fields import read_fields, read_ports
 from swarmdrill._internal.commands.upgrade.preflight.sources.compose_setting import Setting
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
+from swarmdrill._internal.request.compose_file import ComposeFile
 
 _MODES = {"replicated": "Replicated", "global": "Global", "replicated-job": "ReplicatedJob", "global-job": "GlobalJob"}
 _API_VERSION = "DOCKER_API_VERSION"

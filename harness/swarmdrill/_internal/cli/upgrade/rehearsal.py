@@ -1,0 +1,202 @@
+"""Rehearse an upgrade in a lab, and write the signed decision: GO, NO-GO or unknown (`swarmdrill upgrade --from`)."""
+
+import argparse
+import dataclasses
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
+from swarmdrill._internal.base.languages import localized
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli import batches, command_result, engine_choice, launcher
+from swarmdrill._internal.cli.added_results import add_skipped_cases
+from swarmdrill._internal.cli.certify.drill_settings import derive_settings, prepare_stacks
+from swarmdrill._internal.cli.certify.inputs import check_inputs
+from swarmdrill._internal.cli.certify.storage_prompt import confirm_test_storage
+from swarmdrill._internal.cli.engine_match import describe_substitute_build
+from swarmdrill._internal.cli.private_names import deliver_names
+from swarmdrill._internal.cli.upgrade import builds, from_backup, matrix, options, preflight, trials, user_drill
+from swarmdrill._internal.cli.upgrade.trials import EXIT_STATUS_BY_DECISION
+from swarmdrill._internal.cli.upgrade.verdict_summary import summarize_plan
+from swarmdrill._internal.commands.certify.certificate import files
+from swarmdrill._internal.commands.certify.certificate.default_key import find_key_directory
+from swarmdrill._internal.commands.upgrade.decision import RunMetadata, build_outcome, decide
+from swarmdrill._internal.commands.upgrade.failure_risks import with_deployed_names
+from swarmdrill._internal.commands.upgrade.job import UpgradeJob, UpgradePlan, UpgradeResults
+from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize, format_moves
+from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, UpgradeOutcome
+from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult, missing_backup_check
+from swarmdrill._internal.commands.upgrade.preflight.sources.lab import with_shared_storage
+from swarmdrill._internal.commands.upgrade.preflight.sources.stack import describe_stack
+from swarmdrill._internal.commands.upgrade.report import page, plan
+from swarmdrill._internal.judge.recording import Recording, write_recordings
+from swarmdrill._internal.lab.machines import daemon_json, registry
+from swarmdrill._internal.lab.machines.build import releases
+from swarmdrill._internal.pipeline.job import Job
+from swarmdrill._internal.reports.answer import Style
+from swarmdrill._internal.reports.shards import batch
+from swarmdrill._internal.request.declared import DeclaredData
+
+SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "upgrade.py"
+
+
+def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Validate the request, print the plan, run the preflight checks and rehearse the upgrade.
+
+    A matrix (several pairs of versions) and --trials (repeated rehearsals) are passed on to `matrix` and `trials`.
+    --plan stops after printing the plan. `arguments.before` is --from, and `arguments.after` is --to.
+    Three options are filled in on `arguments` itself, because later steps read them from there.
+    """
+    # Remove the previous decision first, so that a rejected request cannot leave it behind.
+    previous_digest = ""
+    if not arguments.plan:
+        previous_digest = page.remove_previous_report(settings.reports_dir)
+        batch.remove_last_batch(settings.reports_dir)
+    preflight.validate_inputs(arguments)
+    is_matrix = arguments.pair or settings.shard or settings.profile
+    if not arguments.plan and (arguments.trials or is_matrix):
+        preflight.reject_piped_backups(arguments)
+    # With --from-backup, the lab upgrades a restored copy of the user's swarm instead of newly deployed stacks.
+    swarm_copy = from_backup.plan_swarm_copy(arguments, settings)
+    if swarm_copy:
+        arguments.before = from_backup.starting_engine(swarm_copy, arguments, settings)  # fill in --from
+    elif is_matrix:
+        return matrix.run(arguments, settings)
+
+    versions = options.resolve_engines(arguments, settings)
+    start_version, target_versions = versions[0], versions[1:]  # the targets are --via and --to
+    drill = options.load_upgrade_drill(arguments, settings)  # `drill.spec` is the parsed drill.yaml
+    arguments.publish_as_host |= drill.spec.lab.publish_as_host  # fill in --publish-as-host from the drill file
+    # `settings` lacks the drill file's `lab:` section. `lab_settings` includes it, and is used from here on.
+    drill_settings = derive_settings(drill, arguments, engine=start_version)  # `engine` overrides the drill file's
+    # Use a new lab, once. `derive_settings` resolves the engine's name again, so put back the exact `start_version`.
+    lab_settings = dataclasses.replace(drill_settings, engine=start_version, reuse=False, keep="never", repeat=1)
+    lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
+    arguments.daemon_json = lab_settings.daemon_json  # fill in --daemon-json from the drill file or environment
+    swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(target_versions))
+    request = options.build_request(arguments, versions, swarm_size)
+    request = builds.choose_builds(request, lab_settings, is_offline=arguments.plan)
+    results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))  # filled in from here on
+    results.notes.not_covered += _describe_substitute_builds(arguments, versions)
+    stacks = prepare_stacks(drill, lab_settings, publish_as_host=arguments.publish_as_host)
+    probe_urls = [probe.http for probe in drill.spec.probes if probe.http]
+    if not probe_urls:
+        problem = message(
+            "A rehearsal needs an http probe for its load. Add one under `probes`, and a web server if the stack "
+            "has none (docs/upgrade.md#choose-the-workload)."
+        )
+        raise drill.file.error_at((), problem)
+    if arguments.drill:
+        user_drill.require_usable_steps(DeclaredData(drill, stacks), lab_settings)
+        results.notes.not_covered += user_drill.describe_additions(drill, stacks.values())
+    uses_default_stack = not (swarm_copy or arguments.drill or arguments.stack)
+    if uses_default_stack and len(swarm_size.roles) == 1:
+        raise UsageProblem(message("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
+
+    if not arguments.plan:
+        confirm_test_storage(drill, stacks)
+    if arguments.trials and not arguments.plan:  # the request is valid; run it once for each seed
+        argv = [*arguments.command_line, f"--lang={arguments.lang}"]
+        seeds = range(arguments.seed, arguments.seed + arguments.trials)
+        return trials.run(argv, swarm_size, seeds, lab_settings)
+    plan_lines = [*map(localized, plan.render_plan(request, swarm_size, probe_urls, swarm_copy, drill.spec.upgrade))]
+    plan_lines += map(localized, builds.describe_builds(request))
+    print(*plan_lines, sep="\n", flush=True)
+    if arguments.plan:
+        command_result.publish(summarize_plan(plan_lines, {"versions": versions, "moves": format_moves(request.moves)}))
+        return ExitStatus.GOOD
+
+    engine_choice.require_upgradable([*map(request.build_of, versions)])
+    # Pass only the stacks of a drill file: `run_checks` reads --stack itself, and the default stack is not the user's.
+    drill_stacks = [each for each in stacks.values() if not user_drill.is_added(each)] if arguments.drill else []
+    workloads_to_check = [swarm_copy.facts] if swarm_copy else [describe_stack(stack) for stack in drill_stacks]
+    if drill.spec.lab.share_paths:
+        workloads_to_check = [with_shared_storage(each, DeclaredData(drill, stacks)) for each in workloads_to_check]
+    checks = preflight.run_checks(arguments, lab_settings, target_versions, start_version, workloads_to_check)
+    file_by_stack = {name: stack.file.path.name for name, stack in stacks.items()}
+    checks = [with_deployed_names(each, file_by_stack) for each in checks]
+    results.checks = checks if arguments.backup or swarm_copy else [*checks, missing_backup_check()]
+    signing_key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
+    upgrade_job = UpgradeJob(drill, stacks, results, as_host=arguments.publish_as_host)
+    return _rehearse(arguments, upgrade_job, lab_settings, signing_key, previous_digest)
+
+
+def _describe_substitute_builds(arguments: argparse.Namespace, lab_versions: Sequence[str]) -> Iterator[Message]:
+    """Yield a note for each requested Docker version for which the lab uses another build."""
+    requested_versions = (arguments.before, *arguments.via, arguments.after)
+    for requested, lab_version in zip(requested_versions, lab_versions, strict=True):
+        for description in describe_substitute_build(requested, lab_version):
+            yield message("substituted: {what}", what=description)
+
+
+def _rehearse(
+    arguments: argparse.Namespace, upgrade: UpgradeJob, settings: Settings, signing_key: Path, previous_digest: str
+) -> ExitStatus:
+    """Run the lab, then write and print the signed decision. `previous_digest` identifies the replaced report.
+
+    There are two cases without a report. If the upgrade could not start and no preflight check failed, raise
+    UsageProblem. If pytest was interrupted or rejected the request, and no start error is known, return its status.
+    """
+    inputs = check_inputs(upgrade.drill, upgrade.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
+    started = time.monotonic()
+    job = Job[UpgradeJob, UpgradeResults](upgrade)  # carries `upgrade` into a pytest session, and its results back
+    pytest_status = launcher.run_job(job, SCENARIO, settings, arguments)
+    # If no lab booted, only the results of the preflight checks are known.
+    results = job.results[0] if job.results else upgrade.results
+    ending = results.ending  # whether the rehearsal ran to its end, and if not, why
+    failed_checks = [check for check in results.checks if check.result is CheckResult.ERROR]
+    # Find out why the upgrade could not start, if so. The rehearsal's own error comes first. If pytest rejected the
+    # request without one, a failed check of daemon.json serves as the explanation.
+    start_error = ending.refusal
+    config_errors = [check.finding for check in failed_checks if check.id == "daemon-json"]
+    if pytest_status is ExitStatus.BAD_REQUEST and not start_error and config_errors:
+        start_error = message("before the upgrade: {why}", why=config_errors[0])
+    if start_error and not failed_checks:  # a failed check means NO-GO, which is reported even without an upgrade
+        raise UsageProblem(start_error)
+    if pytest_status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not start_error:
+        return pytest_status  # there is no decision to report
+
+    inputs.require_unchanged()  # the report signs the input files' digests from before the run
+    digests = {each.name: each.sha256 for each in inputs.signed_digests}
+    # Find out whether the run is in doubt. This first `decide` is only a cross-check: pytest's exit status matches the
+    # decision on the results alone, unless something other than the upgrade failed. The second one is reported.
+    ended_normally = ending.is_complete and pytest_status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
+    unknown_cause = start_error or NO_MESSAGE  # if set, it turns a GO into "unknown"
+    if ending.lab_failure:  # takes precedence over `start_error`
+        unknown_cause = message("the lab broke: {problem}", problem=ending.lab_failure)
+    elif not start_error and not ended_normally:
+        unknown_cause = launcher.explain_missing_result(job, settings)
+
+    engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
+    command_line = batches.format_command_line(arguments.command_line)
+    lab_facts = _describe_lab(settings)
+    if results.plan.swarm_copy:
+        lab_facts |= from_backup.describe_backup(results.plan.swarm_copy)
+    observations_digest = write_recordings(settings.reports_dir, [Recording(tuple(results.notes.checkpoints)).dump()])
+    seconds = time.monotonic() - started
+    metadata = RunMetadata(lab_facts, command_line, seconds, engines, digests, previous_digest, observations_digest)
+    report = build_outcome(results, decide(results, unknown_cause), metadata)
+    page.write_report(report, settings.reports_dir, signing_key)
+    add_skipped_cases(report.missing_proof, settings)
+    _print_decision(report, settings.reports_dir, deliver_names(job.private_names, arguments, settings))
+    return EXIT_STATUS_BY_DECISION[report.verdict]
+
+
+def _print_decision(outcome: UpgradeOutcome, reports_dir: Path, names: Sequence[str] = ()) -> None:
+    """Print the decision, and publish it for `--json`, `--quiet` and the job summary."""
+    text = "\n".join(map(localized, page.terminal_summary(outcome, reports_dir)))
+    print(*page.terminal_summary(outcome, reports_dir, Style.of_stdout(), names), sep="\n")
+    verdict = message("{what}: {why}", what=page.verdict_line(outcome), why=outcome.name)
+    answer = page.answer_with_files(outcome, reports_dir, names)
+    json_text = UPGRADE_ADAPTER.dump_json(outcome, indent=2).decode()
+    command_result.publish(command_result.CommandResult(verdict, (), json_text, text, [answer]))
+
+
+def _describe_lab(settings: Settings) -> dict[str, str]:
+    lab = {name: str(getattr(settings, name)) for name in ("provider", "managers", "workers")}
+    is_emulated = registry.selected_provider(settings).pace() > 1  # pace: the machines' slowdown factor
+    if config := daemon_json.load_daemon_config(settings).text:
+        lab["daemon.json"] = config
+    return lab | ({"processors": "emulated, so times are rough estimates"} if is_emulated else {})

@@ -1,0 +1,68 @@
+"""Read the drill of `upgrade --drill`, and supply what a rehearsal needs but the drill lacks."""
+
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.commands.upgrade.built_in import read_built_in_drill
+from swarmdrill._internal.preflight.checks import find_unknown_step_nodes
+from swarmdrill._internal.request.compose_file import ComposeFile
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.disaster_traits import restores_state
+from swarmdrill._internal.request.drill_file import LoadedDrill, UpgradeDrill, read_drill
+
+
+def read_user_drill(path: Path, *, has_request_limits: bool) -> LoadedDrill:
+    """Read the drill, and add a web server for the load if it has no http probe. Raises UsageProblem.
+
+    No server is added if limits are to measure the user's own requests, or if a restore redeploys only their stacks.
+    """
+    loaded = read_drill(path, model=UpgradeDrill)
+    drill = loaded.spec
+    if not restores_state(drill):  # the built-in rollback keeps every id
+        drill = drill.model_copy(update={"judge": drill.judge.model_copy(update={"ids": "same"})})
+    if not any(each.http for each in drill.probes) and not has_request_limits and drill.judge.ids == "same":
+        built_in = read_built_in_drill()
+        (stack,) = built_in.spec.stacks
+        stacks = [*drill.all_stacks, stack.model_copy(update={"file": str(built_in.resolve_path(stack.file))})]
+        probes = [*drill.probes, *built_in.spec.probes]
+        drill = drill.model_copy(update={"stack": None, "stacks": stacks, "probes": probes})
+    return LoadedDrill(loaded.file, drill)
+
+
+def describe_additions(drill: LoadedDrill, stacks: Iterable[ComposeFile]) -> Iterator[Message]:
+    """Yield what the rehearsal uses in place of parts of the user's drill."""
+    if not restores_state(drill.spec):
+        what = message(
+            "the rollback restores the built-in backup of the managers' state and leaves the data in place, "
+            "because no disaster of the drill needs a backup of that state"
+        )
+        yield message("substituted: {what}", what=what)
+    if any(map(is_added, stacks)):
+        what = message("the requests went to an added web server, because the drill has no http probe")
+        yield message("substituted: {what}", what=what)
+
+
+def is_added(stack: ComposeFile) -> bool:
+    built_in = read_built_in_drill()
+    return any(stack.file.path == built_in.resolve_path(each.file) for each in built_in.spec.stacks)
+
+
+def require_usable_steps(declared: DeclaredData, settings: Settings) -> None:
+    """Raise UsageProblem if a step under `upgrade` names a node or a service that the lab will not have."""
+    drill = declared.drill
+    problems = [*find_unknown_step_nodes(drill, settings)] if drill.spec.upgrade.has_procedure else []
+    for key, steps in (("before", drill.spec.upgrade.before), ("after", drill.spec.upgrade.after)):
+        for number, step in enumerate(steps):
+            if step.service is not None and len(declared.resolve_services(step.service)) != 1:
+                text = message(
+                    "{option} {word}: choose {choices:,}",
+                    option="service",
+                    word=step.service,
+                    choices=sorted(declared.images),
+                )
+                problems.append(drill.file.error_at(("upgrade", key, number, "service"), text).message)
+    if problems:
+        raise UsageProblem(message("{lines:lines}", lines=problems))

@@ -1,0 +1,151 @@
+"""Check offline whether manager backups can be restored (`swarmdrill inspect`).
+
+Pydantic is imported only for JSON and policy files, because it would take a quarter of the run time.
+"""
+
+import argparse
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+from swarmdrill._internal.backup.inspector.backup_set import BackupSet, assess_backup_set
+from swarmdrill._internal.backup.inspector.findings import Finding, Weight
+from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect, read_changes, state_at
+from swarmdrill._internal.backup.inspector.state_files import StateFiles
+from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
+from swarmdrill._internal.base.languages import localized
+from swarmdrill._internal.base.messages import Message, message, quoted
+from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path
+from swarmdrill._internal.cli.verify import formatting, unlock
+from swarmdrill._internal.cli.verify.reading import (
+    add_exclude_option,
+    add_latest_option,
+    is_only_unread,
+    read_backup_arguments,
+)
+
+if TYPE_CHECKING:
+    from swarmdrill._internal.cli.verify.policy_check import PolicyCheck
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    backups_help = message("copies or archives of /var/lib/docker/swarm, from one or more managers")
+    add_path(parser, "backups", "BACKUP", backups_help, nargs="+")
+    add_latest_option(parser)
+    add_exclude_option(parser)
+    unlock.add_arguments(parser)
+    add_option(parser, "--at", "ENTRY", message("show the state at this log entry instead of the last"), type=int)
+    add_path(parser, "--policy", "FILE", message("TOML file with requirements for the backups"))
+    add_path(parser, "--compare", "FILE", message("compare the backups with saved --status output"))
+    add_flag(parser, "--json", message("print all details as JSON"))
+    modes = parser.add_mutually_exclusive_group()
+    add_flag(modes, "--status", message("print fingerprints for a later --compare"))
+    add_flag(modes, "--history", message("list every change that is still in the logs"))
+
+
+def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
+    """Print a report on each backup. Fail if one cannot be restored or violates the policy."""
+    now = datetime.now(UTC)
+    keys = unlock.parse_keys(unlock.read_key_text(arguments))
+    find_violations = _read_policy_check(arguments)
+    directories, read_errors, _newer_archives = read_backup_arguments(arguments, keys)  # not yet decoded
+    if not directories and is_only_unread(read_errors):
+        raise read_errors[0]
+    backups = [inspect(directory, now, unlock_keys=keys) for directory in directories]
+    backup_set = assess_backup_set(list(zip(directories, backups, strict=True)), keys)  # how they fit together
+    violations = [*find_violations(backups, backup_set, now)]
+    status = _exit_status(backups, backup_set, read_errors, violations)
+    is_good = status is ExitStatus.GOOD
+    problems = [*violations, *(problem.message for problem in read_errors)]
+    displayed = backups
+    if backups and arguments.at is not None:
+        displayed = _rewind_to_entry(arguments.at, directories, backups, keys)
+    if arguments.history:
+        _show_history(directories, displayed, keys, as_json=arguments.json)
+    elif arguments.json or arguments.status:
+        from swarmdrill._internal.backup.inspector import json_format  # noqa: PLC0415  (it loads pydantic)
+
+        document = json_format.Inspected(is_good, tuple(map(str, problems)), tuple(displayed), together=backup_set)
+        print(json_format.statuses_as_json(backups) if arguments.status else json_format.inspection_as_json(document))
+    else:
+        for number, backup in enumerate(displayed):
+            already_printed = displayed[:number]
+            formatting.print_lines(formatting.format_backup(backup, now, already_printed))
+        if backup_set:
+            good_count = sum(each.is_good for each in backups)
+            lines = formatting.format_backup_set(backup_set, good_count, with_advice=is_good)
+            formatting.print_lines(lines)
+    # These outputs have no report on each backup, so name the fatal findings on stderr.
+    if arguments.json or arguments.status or arguments.history:
+        for backup in backups:
+            problems += [message("{backup}: {what}", backup=backup.name, what=what) for what in backup.fatal]
+    formatting.print_lines((f"✗ {localized(problem)}" for problem in problems), sys.stderr)
+    return status
+
+
+def _exit_status(
+    backups: Sequence[Inspection],
+    backup_set: BackupSet | None,
+    read_errors: Sequence[UsageProblem],
+    violations: Sequence[Message],
+) -> ExitStatus:
+    """Return FAILED only for a bad backup, and BAD_REQUEST if the backups could not be judged, as `verify` does."""
+    if is_only_unread(read_errors) or (backup_set and not backup_set.is_one_per_manager):
+        return ExitStatus.BAD_REQUEST
+    is_bad_set = backup_set and (backup_set.has_diverged or backup_set.lacks_locked_quorum)
+    if read_errors or is_bad_set or not all(each.is_good for each in backups):
+        return ExitStatus.FAILED
+    if not violations:
+        return ExitStatus.GOOD
+    from swarmdrill._internal.backup.inspector.policy import is_unchecked  # noqa: PLC0415  (it loads pydantic)
+
+    return ExitStatus.BAD_REQUEST if all(map(is_unchecked, violations)) else ExitStatus.FAILED
+
+
+def _rewind_to_entry(
+    log_index: int, directories: Sequence[StateFiles], backups: Sequence[Inspection], unlock_keys: Sequence[bytes]
+) -> list[Inspection]:
+    """Return the backups with their state as of a log entry. Raises UsageProblem if none of them has that entry."""
+    rewound: list[Inspection] = []
+    problems: list[Message] = []
+    for directory, backup in zip(directories, backups, strict=True):
+        try:
+            rewound.append(replace(backup, state=state_at(directory, log_index, unlock_keys=unlock_keys)))
+        except LookupError as problem:
+            what = message("its state at entry {entry} is not known: {why}", entry=log_index, why=quoted(str(problem)))
+            problems.append(message("{backup}: {what}", backup=backup.name, what=what))
+            if backup.log is not None and log_index > backup.log.last_index:
+                why = message("the backup ends before that entry")
+            else:
+                why = message("that entry was compacted into a snapshot")
+            note = Finding(Weight.NOTE, what, why)
+            rewound.append(replace(backup, state=None, findings=(*backup.findings, note)))
+    if len(problems) == len(backups):  # none has that entry
+        raise UsageProblem(problems[0])
+    return rewound
+
+
+def _show_history(
+    directories: Sequence[StateFiles], backups: Sequence[Inspection], unlock_keys: Sequence[bytes], *, as_json: bool
+) -> None:
+    change_logs = (read_changes(directory, unlock_keys=unlock_keys) for directory in directories)
+    histories = zip(backups, change_logs, strict=True)
+    if as_json:
+        from swarmdrill._internal.backup.inspector import json_format  # noqa: PLC0415  (it loads pydantic)
+
+        print(json_format.histories_as_json({backup.name: tuple(changes) for backup, changes in histories}))
+        return
+    for backup, changes in histories:
+        formatting.print_lines(formatting.format_history(backup, changes))
+
+
+def _read_policy_check(arguments: argparse.Namespace) -> "PolicyCheck":
+    """Return a function that yields the violations of `--policy` and `--compare`."""
+    if not (arguments.policy or arguments.compare):
+        return lambda *_: iter(())
+    from swarmdrill._internal.cli.verify import policy_check  # noqa: PLC0415  (it loads pydantic)
+
+    return policy_check.load_check(arguments.policy, arguments.compare)

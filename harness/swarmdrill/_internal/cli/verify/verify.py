@@ -1,0 +1,256 @@
+"""Restore a backup in an isolated lab, and report what was restored (`swarmdrill verify`)."""
+
+import argparse
+import dataclasses
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from swarmdrill._internal.backup.inspector.findings import Weight
+from swarmdrill._internal.backup.inspector.inspection import Inspection
+from swarmdrill._internal.backup.inspector.policy import MAX_POLICY_HOURS, Policy, find_policy_violations
+from swarmdrill._internal.backup.inspector.source import STDIN
+from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
+from swarmdrill._internal.base.messages import Message, message, message_from_error
+from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli import command_result
+from swarmdrill._internal.cli.duration_options import parse_max_age
+from swarmdrill._internal.cli.engine_match import EngineMatch, match_engine
+from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
+from swarmdrill._internal.cli.verify import formatting, policy_check, unlock
+from swarmdrill._internal.cli.verify.reading import (
+    add_exclude_option,
+    add_latest_option,
+    is_only_unread,
+    read_backup_arguments,
+)
+from swarmdrill._internal.cli.verify.verdict_summary import publish_verification
+from swarmdrill._internal.commands.verify.plan import (
+    MissingUnlockKey,
+    RestorePlan,
+    UnrestorableBackup,
+    check_expected_objects,
+    describe_damage,
+    describe_older_engine,
+    inspect_backups,
+    is_older_release,
+    manager_engine_version,
+    plan_restore,
+)
+from swarmdrill._internal.commands.verify.report import (
+    VERIFICATION_ADAPTER,
+    BackupVerdict,
+    InspectedBackup,
+    Verification,
+    answer_rows,
+    describe_pass,
+    format_result,
+)
+from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.reports.answer import Style
+
+
+class _NoVerdict(Exception):
+    """Carries the error that prevented a verdict, and the partial result that is still written as JSON and metrics."""
+
+    def __init__(self, result: Verification, cause: UsageProblem | LabBroken, reasons: Sequence[Message]) -> None:
+        self.verification = dataclasses.replace(
+            result, verdict=BackupVerdict.UNKNOWN, problems=(*result.problems, *reasons), unknown_causes=tuple(reasons)
+        )
+        self.cause = cause
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.usage = message("{prog} [options] BACKUP ...", prog=parser.prog)
+    backups_help = message("backups of one or more managers, as for `swarmdrill inspect`")
+    add_path(parser, "backups", "BACKUP", backups_help, nargs="+")
+    add_latest_option(parser)
+    add_exclude_option(parser)
+    unlock.add_arguments(parser)
+    add_flag(parser, "--offline", message("check the files only, without starting a lab"))
+    add_path(parser, "--images", "PATH", message("archives of the services' images"))
+    add_option(parser, "--max-age", "TIME", message("fail if a backup is older than this: 26h, 7d"))
+    add_repeatable(parser, "--expect", "KIND=NAME", message("fail if this object is missing: stack=web, secret=tls"))
+    add_path(parser, "--policy", "FILE", message("TOML file with requirements for the backups"))
+    add_flag(parser, "--json", message("print only the result, as JSON"))
+    add_path(parser, "--metrics", "FILE", message("write the verdict as Prometheus metrics"))
+    add_path(parser, "--drill", "FILE", message("restore the data too, with the restore steps of this drill file"))
+    add_repeatable(parser, "--env", "NAME", message("with --drill: give the steps this variable from the environment"))
+    add_path(parser, "--key", "FILE", message("with --drill: private signing key (see `keygen`)"))
+
+
+@command_result.publishing_errors()
+def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    started = time.monotonic()
+    now = datetime.now(UTC)
+    if arguments.metrics and not arguments.metrics.parent.is_dir():
+        raise UsageProblem(message("{path} does not exist", path=arguments.metrics.parent))
+    if getattr(arguments, "drill", None):
+        from swarmdrill._internal.cli.verify import verify_drill  # noqa: PLC0415  (it loads the lab)
+
+        return verify_drill.run(arguments, settings)
+    drill_options = [f"--{name}" for name in ("env", "key") if getattr(arguments, name, None)]
+    if drill_options:
+        raise UsageProblem(message("{options:,} can be used only with --drill", options=drill_options))
+    # This placeholder goes into the metrics if `_verify` raises before it has a result. `looked` is the check's time.
+    result = Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine="")
+    try:
+        result, status = _verify(arguments, settings, now)
+        result = dataclasses.replace(result, seconds=round(time.monotonic() - started, 1))
+        if arguments.json:
+            print(VERIFICATION_ADAPTER.dump_json(result, indent=2).decode())
+        else:
+            print(*format_result(result, Style.of_stdout()), sep="\n")
+        heading = describe_pass(result) if result.good else None
+        publish_verification(result.verdict, answer_rows(result), format_result(result), heading=heading)
+    except _NoVerdict as no_verdict:
+        result = dataclasses.replace(no_verdict.verification, seconds=round(time.monotonic() - started, 1))
+        if arguments.json:
+            print(VERIFICATION_ADAPTER.dump_json(result, indent=2).decode())
+        raise no_verdict.cause from None
+    finally:
+        # Write the metrics even after a bad request, or the verdict of an earlier run would stay.
+        if arguments.metrics:
+            from swarmdrill._internal.commands.verify import metrics  # noqa: PLC0415  (it loads prometheus-client)
+
+            metrics.write(result, arguments.metrics)
+    return status
+
+
+def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) -> tuple[Verification, ExitStatus]:
+    """Check the backups' files and, without `--offline`, restore them in a lab. Raises _NoVerdict or UsageProblem."""
+    key_text = unlock.read_key_text(arguments)
+    keys = unlock.parse_keys(key_text)
+    for backup in arguments.backups:
+        # A parent may be a file, because a path can point into an archive: backup.tar/manager1.
+        if backup != STDIN and not backup.exists() and not any(map(Path.is_file, backup.parents)):
+            raise UsageProblem(message("{path} does not exist", path=backup))
+    files, read_errors, newer_archives = read_backup_arguments(arguments, keys)
+    backups = inspect_backups(files, now, keys)
+    problems = [message_from_error(error) for error in read_errors]
+    # Start from a failed, offline result without an engine. The later steps replace these fields.
+    failed_result = Verification(
+        BackupVerdict.FAILED, offline=True, looked=now, engine="", backups=tuple(map(_describe_backup, backups))
+    )
+    if is_only_unread(read_errors):
+        raise _NoVerdict(failed_result, read_errors[0], problems)  # an unsupported backup may still be intact
+    try:
+        restore_plan = plan_restore(files, backups, keys, offline=arguments.offline) if files else None
+    except UnrestorableBackup as problem:
+        restore_plan = None
+        problems.insert(0, message_from_error(problem))
+    except MissingUnlockKey:
+        if not read_errors:
+            raise
+        restore_plan = None  # a damaged archive fails with any key
+    if restore_plan is None:  # nothing can be restored
+        return dataclasses.replace(failed_result, problems=tuple(problems)), ExitStatus.FAILED
+    findings = [*_as_reasons(Cause.INCOMPLETE_BACKUP, problems), *_check_files(arguments, backups, restore_plan, now)]
+    engine = _choose_engine(arguments, settings, restore_plan)
+    newest_backup = max(backups, key=lambda each: each.state.index if each.state else 0)  # by Raft log index
+    result = dataclasses.replace(
+        failed_result,
+        verdict=BackupVerdict.from_findings(findings),
+        engine=engine.name,
+        problems=tuple(each.text for each in findings),
+        notes=tuple(_report_notes(restore_plan, backups, engine, now)),
+        depends_on=newest_backup.depends_on,
+        newer_archives=tuple(newer_archives),
+    )
+    if arguments.offline:
+        return result, result.verdict.exit_status
+    from swarmdrill._internal.cli.verify.verify_in_lab import restore  # noqa: PLC0415  (--offline needs no pytest)
+
+    try:
+        return restore(arguments, settings, restore_plan, result, key_text)
+    except LabBroken as problem:
+        why = message("the lab broke: {problem}", problem=message_from_error(problem))
+        raise _NoVerdict(result, problem, [why]) from problem
+
+
+def _choose_engine(arguments: argparse.Namespace, settings: Settings, restore_plan: RestorePlan) -> EngineMatch:
+    """Return the engine for the restore. Raises UsageProblem if the requested one is older than the backup's."""
+    if not (arguments.engine or arguments.engine_from or arguments.base):  # the user chose none: match the backup's
+        return match_engine(restore_plan.engine, settings.engine, offline=arguments.offline)
+    if is_older_release(settings.engine, restore_plan.engine):
+        problem = describe_older_engine(settings.engine, restore_plan)
+        raise UsageProblem(message("{old}: choose a newer version with --engine", old=problem))
+    return EngineMatch(settings.engine)
+
+
+def _check_files(
+    arguments: argparse.Namespace, backups: Sequence[Inspection], restore_plan: RestorePlan, now: datetime
+) -> Iterator[Reason]:
+    """Report anything that prevents a restore, and the user's requirements that the backups do not meet."""
+    backup_set = restore_plan.backup_set
+    yield from _as_reasons(Cause.INCOMPLETE_BACKUP, describe_damage(backups))
+    if backup_set and backup_set.has_diverged:
+        text = message("the backups are inconsistent, so the result of a restore is unpredictable")
+        yield Reason(Cause.MANAGERS_DISAGREE, text)
+    if arguments.policy:
+        find_violations = policy_check.load_check(Path(arguments.policy), None)  # None: no saved status
+        yield from _as_reasons(Cause.TARGET_MISSED, find_violations(backups, backup_set, now))
+    if arguments.max_age:
+        hours = parse_max_age(arguments.max_age, "26h or 7d") / timedelta(hours=1)
+        policy = Policy.model_validate({"max-age-hours": min(hours, MAX_POLICY_HOURS)})
+        yield from _as_reasons(Cause.STALE_BACKUP, find_policy_violations(policy, backups, backup_set, now))
+    exists_by_name = check_expected_objects(arguments.expect, restore_plan.objects)
+    missing = (name for name, exists in exists_by_name.items() if not exists)
+    yield from _as_reasons(Cause.OBJECTS_LOST, (message("{name} is not in the backup", name=name) for name in missing))
+
+
+def _as_reasons(cause: Cause, texts: Iterable[Message]) -> list[Reason]:
+    return [Reason(cause, each) for each in texts]
+
+
+def _describe_backup(backup: Inspection) -> InspectedBackup:
+    identity = backup.identity
+    return InspectedBackup(
+        backup=backup.name,
+        node=backup.node,
+        address=backup.address,
+        written=backup.written,
+        hot=backup.hot,
+        locked=backup.locked,
+        objects=len(backup.state.objects) if backup.state else None,
+        cluster=identity.cluster_id if identity else "",
+        engine=manager_engine_version(backup),
+        certificate_from=identity.valid_from if identity else None,
+        certificate_until=identity.valid_until if identity else None,
+        current_until=backup.state_time,
+    )
+
+
+def _report_notes(
+    restore_plan: RestorePlan, backups: Sequence[Inspection], engine: EngineMatch, now: datetime
+) -> Iterator[Message]:
+    """Yield remarks for the report, such as missing managers, an older engine or a certificate that expires soon."""
+    for address in restore_plan.missing_addresses:
+        yield message("there is no backup of the manager at {address}", address=address)
+    backup_set = restore_plan.backup_set
+    if backup_set and backup_set.restore_only:
+        yield message(
+            "the managers were copied at different times, so this verifies the newest state, that of {backup}",
+            backup=backup_set.restore_only[0],
+        )
+        yield formatting.advise_on_backups_in_turn(backup_set)
+    elif restore_plan.forces_cluster:
+        source_manager = restore_plan.members[0].name
+        yield message(
+            "there are too few backups to elect a leader, so a restore must force a new cluster from {member}",
+            member=source_manager,
+        )
+    elif backup_set and not backup_set.of_one_moment:
+        yield message("the newest is {backup}", backup=backup_set.newest)
+    if backup_set:
+        yield from formatting.describe_lagging_backups(backup_set)
+    if engine.warning:
+        yield engine.warning
+    if is_older_release(engine.name, restore_plan.engine):
+        yield describe_older_engine(engine.name, restore_plan)
+    for backup in backups:
+        warnings = (finding for finding in backup.findings if finding.weight is Weight.TROUBLE)
+        yield from (message("{backup}: {what}", backup=backup.name, what=warning.what) for warning in warnings)
+        if backup.identity and now < backup.identity.valid_until < now + timedelta(days=14):
+            yield message("{backup}: its certificate expires soon", backup=backup.name)

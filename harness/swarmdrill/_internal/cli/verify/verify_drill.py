@@ -1,0 +1,297 @@
+"""Restore a real backup, data included, with a drill's own restore steps (`swarmdrill verify --drill`)."""
+
+import argparse
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+
+from swarmdrill._internal.backup.inspector.source import Exclusions
+from swarmdrill._internal.base.directories import prepare_state_directory
+from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
+from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.settings import Settings, process_environment
+from swarmdrill._internal.cli import launcher
+from swarmdrill._internal.cli.added_results import add_skipped_cases
+from swarmdrill._internal.cli.certify import output
+from swarmdrill._internal.cli.certify.drill_settings import derive_settings, with_drill_options
+from swarmdrill._internal.cli.certify.inputs import InputDigests
+from swarmdrill._internal.cli.duration_options import parse_max_age
+from swarmdrill._internal.cli.engine_choice import with_custom_engine
+from swarmdrill._internal.cli.hangup import interrupting_on_hangup
+from swarmdrill._internal.cli.verify import unlock
+from swarmdrill._internal.cli.verify.verdict_summary import publish_verification
+from swarmdrill._internal.cli.verify.verify_in_lab import find_image_archives, single_use_settings
+from swarmdrill._internal.commands.certify.certificate.default_key import find_key_directory
+from swarmdrill._internal.commands.certify.certificate.files import ensure_signing_key
+from swarmdrill._internal.commands.verify import metrics
+from swarmdrill._internal.commands.verify.drill import ages, dumps, layout, report, request
+from swarmdrill._internal.commands.verify.drill.disk_space import describe_shortage
+from swarmdrill._internal.commands.verify.drill.identities import (
+    Identity,
+    assign_identities,
+    inspect_states,
+    list_backed_up_nodes,
+    warn_of_other_engines,
+    with_listeners,
+)
+from swarmdrill._internal.commands.verify.drill.privacy import Concealer, PrivateLog
+from swarmdrill._internal.commands.verify.drill.report import DrillVerification
+from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
+from swarmdrill._internal.commands.verify.drill.series import BackupFile, DataNames, find_series
+from swarmdrill._internal.commands.verify.drill.verdict import Judgement
+from swarmdrill._internal.commands.verify.report import BackupVerdict
+from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE, write_recordings
+from swarmdrill._internal.pipeline.job import Job
+from swarmdrill._internal.reports import owned_files
+from swarmdrill._internal.reports.answer import Style
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.doubtful_values import find_doubtful_values
+from swarmdrill._internal.request.drill_file import LoadedDrill, read_drill
+from swarmdrill._internal.request.stacks.loading import interpolated_nodes
+from swarmdrill._internal.request.stacks.placement import lab_nodes
+
+SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "verify_drill.py"
+# The options of `verify` that apply only without --drill, when just the swarm's state is checked.
+_STATE_ONLY_OPTIONS = ("offline", "latest", "expect", "policy")
+_RestoreJob = Job[request.RealBackupRequest, RealBackupOutcome]
+
+
+def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Restore the backup in an isolated lab, and sign and print the result."""
+    started = time.monotonic()
+    result = DrillVerification(issued=datetime.now(UTC), backup=str(arguments.backups[0]))
+    _require_outside_backup(arguments, settings)
+    try:
+        # Remove the previous result first, so that a failed run cannot leave it behind.
+        result_files = (report.RESULT_FILE, report.ENVELOPE_FILE, OBSERVATIONS_FILE)
+        owned_files.remove_documents(settings.reports_dir, result_files)
+        _check_arguments(arguments)
+        prepare_state_directory(settings.state_dir)
+        key = ensure_signing_key(arguments.key, find_key_directory(settings))
+        finished = replace(_verify(arguments, result), seconds=round(time.monotonic() - started, 1))
+        report.write_signed(finished, settings.reports_dir, key)
+        result = finished  # only now, so that the metrics never show a verdict that was not signed
+    finally:
+        # Write the metrics even after a bad request, or the verdict of an earlier run would stay.
+        if arguments.metrics:
+            metrics.write_for_drill(result, arguments.metrics)
+    add_skipped_cases(result.missing_proof, settings)
+    if arguments.json:
+        print(result.to_json().decode(), end="")
+    else:
+        print(*report.format_result(result, settings.reports_dir, Style.of_stdout()), sep="\n")
+    publish_verification(result.verdict, report.answer_rows(result, settings.reports_dir), missing=result.missing_proof)
+    return result.verdict.exit_status
+
+
+def _require_outside_backup(arguments: argparse.Namespace, settings: Settings) -> None:
+    """Raise UsageProblem if the run would write into the backup, or put its private log among the reports."""
+    backup = arguments.backups[0].resolve()
+    for path in filter(None, (settings.reports_dir, settings.state_dir, arguments.metrics)):
+        if path.resolve().is_relative_to(backup):
+            raise UsageProblem(message("{path} is inside the backup, which must not change", path=path))
+    if settings.state_dir.resolve().is_relative_to(settings.reports_dir.resolve()):
+        reports = settings.reports_dir
+        error = message("The work directory gets the private log, so it cannot be in {reports}", reports=reports)
+        raise UsageProblem(error)
+
+
+def _check_arguments(arguments: argparse.Namespace) -> None:
+    if unsupported := [f"--{name}" for name in _STATE_ONLY_OPTIONS if getattr(arguments, name)]:
+        raise UsageProblem(message("{options:,} cannot be used with --drill", options=unsupported))
+    path = arguments.backups[0]
+    if not path.exists():
+        raise UsageProblem(message("{path} does not exist", path=path))
+    if len(arguments.backups) > 1 or not path.is_dir():
+        raise UsageProblem(message("With --drill, name one directory: a copy of the backup's destination."))
+
+
+def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVerification:
+    """Check the request, restore the backup, and return `result` filled in. Raises UsageProblem."""
+    original_drill = read_drill(arguments.drill, check_files=False)
+    output.print_warnings([*find_doubtful_values(original_drill)])
+    drill = request.isolated_drill(original_drill, find_image_archives(arguments))
+    drill_with_secrets = request.with_real_variables(drill, arguments.env, process_environment())
+    settings = with_custom_engine(derive_settings(drill, arguments), with_drill_options(drill, arguments))
+    provider = request.require_isolating_provider(settings)
+    stacks = request.load_checked_stacks(drill, settings, process_environment())
+    inputs = InputDigests(original_drill, stacks, procedure={}, daemon_json=settings.daemon_json)
+    node_names = [*lab_nodes(settings.managers, settings.workers, declared={})]
+    declared_nodes = interpolated_nodes(drill.spec, stacks)  # `lab.nodes` in drill.yaml, with variables filled in
+    # The backup may name a machine by its production host name or by its name in the lab.
+    lab_names = {node.hostname: name for name, node in declared_nodes.items() if node.hostname and name in node_names}
+    lab_names |= {name: name for name in (*node_names, layout.CLIENT)}
+    # Measure the backup's parts: the files or directories that are each copied to one machine or server.
+    parts = layout.find_parts(arguments.backups[0], drill.spec, lab_names)
+    size = layout.measure_backup(*(each.source for each in parts))
+    result = replace(
+        result,
+        name=drill.spec.name,
+        engine=settings.engine,
+        backup_files=size.files,
+        backup_bytes=size.bytes,
+        backup_written=datetime.fromtimestamp(size.newest_mtime, UTC) if size.files else None,
+        inputs={each.name: each.sha256 for each in inputs.signed_digests},
+    )
+    age_limit, exclusions = _read_age_limit(arguments), Exclusions(arguments.exclude)
+    states = inspect_states(parts, unlock.parse_keys(unlock.read_key_text(arguments)))
+    series = find_series(parts, DataNames.of(DeclaredData(drill, stacks)), exclusions)
+    judged_states = ages.without_excluded(states, exclusions)
+    check_ages = partial(ages.check_ages, judged_states, series, limit=age_limit)
+    if findings := [*_check_backup_size_and_age(arguments.backups[0], size, age_limit)]:
+        return _with_ages(result, Judgement(), ages.AgeReport(findings, times=check_ages(unopened=()).times))
+    # Give each lab machine an identity, which is the host name and address of a production node.
+    backed_up_nodes = list_backed_up_nodes(states)
+    identities = with_listeners(assign_identities(node_names, declared_nodes, backed_up_nodes), states)
+    parts_with_series = {each.newest.part for each in series}
+    warnings = [
+        *request.warn_of_missing_swarm(drill),
+        *_warn_of_lab_differences(original_drill, identities),
+        *_warn_of_old_parts([each for each in parts if each not in parts_with_series], age_limit),
+        *warn_of_other_engines(backed_up_nodes, settings.engine),
+        *(line for stack in stacks.values() for line in stack.adaptation.substitutions),
+    ]
+    output.print_warnings(warnings)
+    node_descriptions = {name: f"{each.hostname} {each.address}".strip() for name, each in identities.items()}
+    result = replace(result, nodes=node_descriptions, notes=warnings)
+    unfinished = dumps.find_unfinished_dumps(series)
+    watched = [*dict.fromkeys([*ages.list_files_to_watch(series, age_limit), *unfinished])]
+    unopened = frozenset(each.path for each in watched)  # until a restore has run
+    try:
+        provider.require()  # raises if this host cannot run the lab
+        node_storage = [*provider.storage_directories()]
+        storage = [*node_storage, settings.state_dir]
+        if shortage := describe_shortage(node_storage, size.bytes):
+            return _with_ages(result, Judgement(unknown_causes=[shortage]), check_ages(unopened))
+        # Restore in a lab. The steps' output may hold real data, so it goes to a private log.
+        log = PrivateLog(settings.state_dir, Concealer(request.list_public_names(drill, stacks, identities)))
+        job = _RestoreJob(
+            request.RealBackupRequest(drill_with_secrets, stacks, parts, size, identities, storage, log, watched)
+        )
+        lab_settings = single_use_settings(
+            settings, [address for each in identities.values() for address in each.addresses]
+        )
+        lab_settings = replace(lab_settings, record_states=False, limit_disks=False)
+        result, judgement = _restore(job, lab_settings, arguments, result)
+        unopened = job.results[0].unopened_files if job.results else unopened
+        inputs.require_unchanged()  # the signed digests must describe the files that were used
+    except LabBroken as problem:
+        why = message("the lab broke: {problem}", problem=summarize_error(problem))
+        judgement = Judgement(unknown_causes=[why])
+    return _with_dumps(_with_ages(result, judgement, check_ages(unopened)), unfinished, unopened)
+
+
+def _read_age_limit(arguments: argparse.Namespace) -> ages.AgeLimit | None:
+    if not arguments.max_age:
+        return None
+    max_age = parse_max_age(arguments.max_age, "26h or 7d")  # the text is the example for an error
+    return ages.AgeLimit(arguments.max_age, time.time() - max_age.total_seconds())
+
+
+def _check_backup_size_and_age(path: Path, size: layout.BackupSize, limit: ages.AgeLimit | None) -> Iterator[Reason]:
+    """Report a backup that is empty or has no recent file at all, so that no lab is booted for it."""
+    if not size.bytes:
+        yield Reason(Cause.NOTHING_BACKED_UP, message("{path} holds no data", path=path))
+    elif limit and size.newest_mtime < limit.oldest_allowed:
+        yield Reason(Cause.STALE_BACKUP, message("The backup's newest file is older than {age}", age=limit.text))
+
+
+def _warn_of_old_parts(parts: Sequence[layout.BackupPart], limit: ages.AgeLimit | None) -> Iterator[Message]:
+    """Warn of each part that is older than `--max-age`. That is no failure: some parts, like images, rarely change."""
+    if not limit:
+        return
+    for part in parts:
+        size = layout.measure_backup(part.source)
+        if size.files and size.newest_mtime < limit.oldest_allowed:
+            yield message("Every file in {path} is older than {age}.", path=part.source, age=limit.text)
+
+
+def _with_ages(result: DrillVerification, judgement: Judgement, age_report: ages.AgeReport) -> DrillVerification:
+    """Add the judgement of the restore and that of the parts' ages. A part that is too old fails in any case."""
+    result = _with_file_findings(_with_judgement(result, judgement), age_report.failures, age_report.warnings)
+    times = [*(datetime.fromtimestamp(each, UTC) for each in age_report.times), result.backup_written]
+    return replace(result, oldest_part_written=min(filter(None, times), default=None))
+
+
+def _with_dumps(
+    result: DrillVerification, unfinished: Sequence[BackupFile], unopened: frozenset[Path]
+) -> DrillVerification:
+    failures = [*dumps.check_dumps(unfinished, unopened)]
+    return _with_file_findings(result, failures, [*dumps.warn_of_unused_dumps(unfinished, unopened)])
+
+
+def _with_file_findings(
+    result: DrillVerification, failures: Sequence[Reason], warnings: Sequence[Message]
+) -> DrillVerification:
+    """Add what the backup's files themselves show. Such a failure is no consequence of the restore or of the lab."""
+    own = report.with_findings(result, failures)
+    return replace(
+        result,
+        findings=[*own.findings, *result.findings],
+        advice=own.advice | result.advice,
+        verdict=BackupVerdict.FAILED if failures else result.verdict,
+        recovery_seconds=None if failures else result.recovery_seconds,
+        notes=[*warnings, *result.notes],
+    )
+
+
+def _warn_of_lab_differences(drill: LoadedDrill, identities: Mapping[str, Identity]) -> Iterator[Message]:
+    if drill.spec.lab.allow or drill.spec.lab.network == "open":
+        yield message("A real backup runs in a fully isolated lab, so lab.network and lab.allow are ignored.")
+    unknown = [name for name, each in identities.items() if not each.address]
+    if unknown and drill.spec.judge.ids == "same":  # a new swarm works at any address
+        yield message(
+            "The backup does not show the production address of {machines:,}. Add it to lab.nodes.", machines=unknown
+        )
+
+
+def _restore(
+    job: _RestoreJob, settings: Settings, arguments: argparse.Namespace, result: DrillVerification
+) -> tuple[DrillVerification, Judgement]:
+    """Run the job in a lab, and add its measurements to `result`. Raises UsageProblem or KeyboardInterrupt."""
+    log = job.request.private_log
+    with log.filtering_events(), interrupting_on_hangup():
+        status = launcher.run_job(job, SCENARIO, settings, arguments)
+    if status is ExitStatus.INTERRUPTED:
+        raise KeyboardInterrupt
+    if not job.results:
+        if status is ExitStatus.BAD_REQUEST:
+            raise UsageProblem(launcher.explain_missing_result(job, settings))
+        return result, Judgement(unknown_causes=[launcher.explain_missing_result(job, settings)])
+    outcome = job.results[0]
+    judgement = outcome.judgement
+    if outcome.bad_request:
+        raise UsageProblem(message("{problem}\nThe private log is {file}", problem=outcome.bad_request, file=log.path))
+    if job.errors and not judgement.unknown_causes:  # the lab could not be removed, for example
+        judgement = replace(judgement, unknown_causes=[launcher.explain_missing_result(job, settings)])
+    result = replace(
+        result,
+        notes=[*result.notes, *outcome.notes],
+        copy_seconds=_round_seconds(outcome.copy_seconds),
+        restore_seconds=_round_seconds(outcome.restore_seconds),
+        recovery_seconds=_round_seconds(outcome.recovery_seconds) if judgement.verdict is BackupVerdict.GOOD else None,
+        restored_bytes=outcome.restored_bytes,
+        newest_files=outcome.newest_files,
+        private_log=str(log.path),
+        observations=write_recordings(settings.reports_dir, [outcome.recording]),
+    )
+    return result, judgement
+
+
+def _round_seconds(seconds: float | None) -> float | None:
+    return None if seconds is None else round(seconds, 2)
+
+
+def _with_judgement(result: DrillVerification, judgement: Judgement) -> DrillVerification:
+    return replace(
+        report.with_findings(result, judgement.findings),
+        verdict=judgement.verdict,
+        unknown_causes=judgement.unknown_causes,
+        not_checked=judgement.not_checked,
+        assumptions=judgement.assumptions,
+        missing_proof=judgement.missing_proof,
+    )

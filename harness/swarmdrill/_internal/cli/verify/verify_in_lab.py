@@ -1,0 +1,120 @@
+"""Restore a backup in a lab for `swarmdrill verify`. This module is separate because it takes over a second to load."""
+
+import argparse
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
+from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli import launcher
+from swarmdrill._internal.cli.certify.drill_settings import reject_sharding
+from swarmdrill._internal.cli.verify import unlock
+from swarmdrill._internal.commands.verify.plan import RestorePlan, overlaps_lab_networks, uncommitted_object_ids
+from swarmdrill._internal.commands.verify.report import BackupVerdict, Verification
+from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
+from swarmdrill._internal.judge.causes import pair_with_causes
+from swarmdrill._internal.judge.recording import write_recordings
+from swarmdrill._internal.lab.machines import daemon_json, subnets
+from swarmdrill._internal.pipeline.job import Job
+from swarmdrill._internal.request.image_archives import require_loadable
+
+SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "verify.py"
+
+
+def restore(
+    arguments: argparse.Namespace, settings: Settings, plan: RestorePlan, offline_result: Verification, key_text: str
+) -> tuple[Verification, ExitStatus]:
+    """Restore the backups in a lab. Return `offline_result` combined with the lab's result, and the exit status."""
+    reject_sharding(settings)
+    images = find_image_archives(arguments)
+    try:
+        run_settings = lab_settings(settings, plan, offline_result.engine)
+    except LabBroken as problem:
+        why = message("the lab broke: {problem}", problem=summarize_error(problem))
+        return _with_unknown_verdict(offline_result, [why]), ExitStatus.LAB_BROKE
+    config_notes = daemon_json.load_daemon_config(run_settings).dropped_keys_message  # keys that the lab ignores
+    offline_result = replace(offline_result, notes=(*offline_result.notes, *config_notes))
+    keys_by_address = {each.address: unlock.find_matching_key(key_text, each.files) for each in plan.members}
+    request = VerifyJob(plan, images, keys_by_address, uncommitted_object_ids(plan, unlock.parse_keys(key_text)))
+    job = Job[VerifyJob, RestoredBackup](request)
+    status = launcher.run_job(job, SCENARIO, run_settings, arguments)
+    for error in job.errors:
+        if error.bad_request:
+            raise UsageProblem(error.message)
+    result = offline_result  # stands if the lab returns nothing
+    if job.results:
+        lab_result = job.results[0]
+        observations = write_recordings(settings.reports_dir, [lab_result.recording])
+        result = _with_lab_results(replace(offline_result, observations=observations), lab_result)
+    if not job.results or job.errors or status != ExitStatus.GOOD:
+        # The run went wrong: a bad backup would be a result, not a pytest failure. So never exit with GOOD or FAILED.
+        looks_like_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
+        result = _with_unknown_verdict(result, [launcher.explain_missing_result(job, run_settings)])
+        return result, ExitStatus.LAB_BROKE if looks_like_verdict else status
+    return result, result.verdict.exit_status
+
+
+def find_image_archives(arguments: argparse.Namespace) -> tuple[Path, ...]:
+    """Return the archives in --images. Raises UsageProblem if it has none, or a damaged one."""
+    if not arguments.images:
+        return ()
+    path = Path(arguments.images)
+    images = (path,) if path.is_file() else tuple(sorted(path.glob("*.t*")))  # .tar, .tar.gz, .tgz and the like
+    if not images:
+        raise UsageProblem(message("--images {directory}: no image archives found", directory=arguments.images))
+    require_loadable(images)
+    return images
+
+
+def _with_unknown_verdict(result: Verification, reasons: Sequence[Message]) -> Verification:
+    problems = (*result.problems, *reasons)
+    causes = (*result.unknown_causes, *reasons)
+    verdict = BackupVerdict.from_findings((), unknown_causes=reasons)  # UNKNOWN
+    return replace(result, verdict=verdict, problems=problems, unknown_causes=causes)
+
+
+def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) -> Verification:
+    """Add the lab's result to the offline one. A packet that escaped from the lab makes the verdict unknown."""
+    attempted_addresses = {address for addresses in lab_result.traffic.attempted.values() for address in addresses}
+    result = replace(
+        offline_result,
+        verdict=BackupVerdict.from_findings(lab_result.findings) if offline_result.good else offline_result.verdict,
+        offline=False,
+        problems=(*offline_result.problems, *lab_result.problems),
+        notes=(*offline_result.notes, *lab_result.notes),
+        objects=tuple(lab_result.objects),
+        not_checked=tuple(lab_result.not_checked),
+        consequences=tuple(each.text for each, cause in pair_with_causes(lab_result.findings) if cause),
+        advice=lab_result.advice,
+        tried=tuple(sorted(attempted_addresses)),  # outside addresses that the machines tried to reach
+        passed=sum(map(len, lab_result.traffic.leaked.values())),  # how many of those were not blocked
+    )
+    leaks = [
+        message("the lab broke: packets escaped from {machine} to {addresses:,}", machine=machine, addresses=addresses)
+        for machine, addresses in lab_result.traffic.leaked.items()
+    ]
+    return _with_unknown_verdict(result, leaks) if leaks else result
+
+
+def lab_settings(settings: Settings, plan: RestorePlan, engine: str) -> Settings:
+    """Return the settings of a single-use lab for the backed-up managers."""
+    lab = single_use_settings(settings, plan.addresses)
+    return replace(lab, engine=engine, managers=len(plan.members), workers=0, client=None, even_managers=True)
+
+
+def single_use_settings(settings: Settings, addresses: Sequence[str]) -> Settings:
+    """Return the settings of a lab that holds production data at `addresses`. Such a lab is never kept or reused."""
+    subnet = choose_subnet(settings, addresses)
+    return replace(settings, subnet=subnet, reuse=False, keep="never", pause=None, registry=False, repeat=1)
+
+
+def choose_subnet(settings: Settings, addresses: Sequence[str]) -> str:
+    """Return a `subnet` setting that keeps the lab away from the backup's addresses."""
+    if subnets.is_auto(settings.subnet):
+        return subnets.auto_avoiding(addresses)
+    if overlaps_lab_networks(settings.subnet, addresses):
+        text = message("a backed-up manager has an address in {subnet}: choose another subnet", subnet=settings.subnet)
+        raise UsageProblem(text)
+    return settings.subnet

@@ -1,0 +1,73 @@
+"""Observe the swarm after each backup and restore of a fault drill, and rule out the lab when something has failed."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.execution.health import read_drill_health
+from swarmdrill._internal.execution.steps import StepRun
+from swarmdrill._internal.judge import checks
+from swarmdrill._internal.judge.attribution import find_culprit, is_timeout
+from swarmdrill._internal.judge.data import check_data
+from swarmdrill._internal.judge.faults.observation import StepResults
+from swarmdrill._internal.judge.observation import Baseline
+from swarmdrill._internal.judge.reasons import Reason, without_warnings
+from swarmdrill._internal.judge.recording import Checkpoint
+from swarmdrill._internal.observe.observer import Observer
+from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
+from swarmdrill._internal.pipeline.backup_checks import check_steps
+from swarmdrill._internal.pipeline.context import Deployment, DrillContext
+from swarmdrill._internal.pipeline.recovery import create_observer
+
+# Service discovery and overlay traffic are left to the disasters: they take up to a minute to heal after each restart.
+RUNNING_CHECKS = (
+    checks.check_leader,
+    checks.check_engines,
+    checks.check_nodes,
+    checks.check_services,
+    checks.check_containers,
+    checks.check_probes,
+)
+_STABLE_SECONDS = 2
+_OUTPUT_LINES = 5
+
+
+def create_quick_observer(deployment: Deployment, since: float) -> Observer:
+    """Return an observer that neither tests the network nor schedules a task."""
+    return replace(create_observer(deployment, since), read_only=True, tests_network=False)
+
+
+def check_running(deployment: Deployment, since: float) -> Checkpoint:
+    """Wait until the nodes and services run as they did in the baseline, each service with its data."""
+    context = deployment.context
+    data = context.data_tracker.baseline
+    stable_for = context.spec.judge.stable_for or 0
+    stable_seconds = max(stable_for, _STABLE_SECONDS)
+    baseline = Baseline(deployment.baseline, context.requires_same_ids, stable_seconds=stable_seconds, data=data)
+    observer = replace(create_quick_observer(deployment, since), recreate_probe_service=False)
+    return wait_for_recovery(
+        message("backup"), observer, baseline, (*RUNNING_CHECKS, check_data), seconds=RECOVERY_SECONDS + stable_for
+    )
+
+
+def summarize_steps(runs: Sequence[StepRun], not_run: Sequence[Message] = ()) -> StepResults:
+    """Return the failures of a backup's or restore's steps, and their last lines of output."""
+    failures = [
+        message("{machine}: {line}", machine=each.machine, line=each.text)
+        for each in without_warnings(check_steps(runs))
+    ]
+    failed_runs = [each for each in runs if not each.succeeded]
+    lines = []
+    for run in failed_runs or runs:
+        lines += [f"{run.machine}: {line}" for line in run.result.output_tail.splitlines()[-_OUTPUT_LINES:]]
+    return StepResults((*failures, *not_run), tuple(dict.fromkeys(lines)))
+
+
+def find_lab_failures(context: DrillContext, failures: Sequence[Reason], first_run_index: int) -> tuple[Message, ...]:
+    """Return the lab's or Docker's problems that could explain `failures`, in the steps from `first_run_index`."""
+    if not failures:
+        return ()
+    health = read_drill_health(context.cluster, failures, context.step_runner.runs[first_run_index:])
+    if not all(map(is_timeout, failures)):  # overload can explain only timeouts
+        health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
+    return find_culprit({each.cause for each in failures}, health).explanation

@@ -1,0 +1,47 @@
+"""Tell from its names and options what a mount probably holds: data, backups, configuration or the node's system."""
+
+import re
+from pathlib import Path
+
+from swarmdrill._internal.commands.init.draft import is_data_path
+from swarmdrill._internal.request.backup_services.recognition import BACKUP_WORD
+from swarmdrill._internal.request.declared import why_bind_unsupported
+from swarmdrill._internal.request.stacks import binds
+from swarmdrill._internal.request.stacks.stack_service import NodeMount
+
+_CONFIGURATION = re.compile("/(etc/|usr/local/(etc|bin)|docker-entrypoint).*")
+_BACKUP_PLACE = re.compile(f"{BACKUP_WORD.pattern}|restic|borg|restore", re.I)
+
+
+def name_of(mount: NodeMount) -> str:
+    return mount.volume or binds.path_to_entry(str(mount.path), Path())
+
+
+def is_in_project(mount: NodeMount) -> bool:
+    return not mount.volume and mount.path.is_relative_to(Path.cwd())
+
+
+def is_storage(mount: NodeMount) -> bool:
+    return bool(mount.volume) or not why_bind_unsupported(str(mount.path))
+
+
+def may_hold_data(mount: NodeMount) -> bool:
+    """Return whether a mount is neither part of the node's system, nor configuration that comes with the project."""
+    if mount.volume:
+        return True
+    if is_in_project(mount):
+        is_file = not binds.bind_entry(str(mount.path), str(mount.target), Path()).endswith("/")
+        is_database = mount.path.suffix in (".db", ".sqlite", ".sqlite3")
+        return not (mount.read_only or _CONFIGURATION.fullmatch(str(mount.target)) or (is_file and not is_database))
+    return is_data_path(str(mount.path))
+
+
+def is_for_backups(mount: NodeMount) -> bool:
+    """Return whether the last part of its source or its target is named like a place for backups."""
+    source = mount.volume.partition("_")[2] or mount.path.name
+    return bool(_BACKUP_PLACE.search(f"{source} {mount.target.name}"))
+
+
+def is_among_backups(mount: NodeMount) -> bool:
+    """Return whether any part of its source is named like a place for backups, as in /srv/backups/shop."""
+    return bool(_BACKUP_PLACE.search(mount.volume.partition("_")[2] or name_of(mount)))

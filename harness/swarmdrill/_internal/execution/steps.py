@@ -1,0 +1,287 @@
+"""Run a procedure's steps, which are shell commands, on the machines as an operator or a cron job would."""
+
+import re
+import shlex
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+
+from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
+from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.text import strip_control_characters
+from swarmdrill._internal.execution.background import (
+    OUTPUT_TAIL_BYTES,
+    next_step_name,
+    run_script,
+    search_output,
+    upload_script,
+)
+from swarmdrill._internal.execution.error_lines import ERROR_PATTERN, find_error_lines
+from swarmdrill._internal.execution.roles import MachineRoles, current_leader
+from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
+from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.request.drill_file import Step
+
+PROCEDURE_DIRECTORY = "/opt/procedure"
+ROOT_VARIABLES = {"HOME": "/root", "USER": "root", "LOGNAME": "root", "SHELL": "/bin/bash", "LANG": "C.UTF-8"}
+READY_SECONDS = 180  # the time that a rolling step waits for the swarm before the next machine
+_NOT_FOUND_STATUS = 127
+_MISSING_TOOL = message(
+    "A replacement machine lacks a command or unit. "
+    "Install it with `provision` or `lab.packages`: `prepare` does not run there."
+)
+_Executor = Callable[[Machine, Mapping[str, str]], "CommandExit"]  # runs a step with these variables
+# With `tty`, the end of a step's input reaches `docker run -it` as a NUL, which the container's terminal echoes.
+_ECHOED_END_OF_INPUT = re.compile(r"^\^@", re.MULTILINE)
+_SECRET_NAME = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)  # variables to redact, even in `set -x` output
+
+
+@dataclass(frozen=True)
+class StepRun:
+    """The result of a step on one machine, with Unix times."""
+
+    phase: str
+    machine: str
+    step: Step
+    result: "CommandExit"
+    started_at: float
+    ended_at: float
+    service: str = ""  # the full name of the service in whose task it ran
+
+    @property
+    def title(self) -> str:
+        """The step's title in findings, prefixed with its service if it ran a command there."""
+        return f"{self.service}: {title_of(self.step)}" if self.service and self.step.run else title_of(self.step)
+
+    @property
+    def succeeded(self) -> bool:
+        return self.result.exit_code == 0
+
+
+class StepRunner:
+    """Runs steps and keeps their results. With `hide_commands`, the transcript has only the steps' names."""
+
+    def __init__(self, variables: Mapping[str, str], *, hide_commands: bool = False) -> None:
+        self.runs: list[StepRun] = []
+        self.remarks: list[Message] = []
+        self.after_step: Callable[[], None] = lambda: None
+        self._variables, self._hide_commands = variables, hide_commands
+
+    def run(
+        self, phase: str, steps: Sequence[Step], roles: MachineRoles, only_machines: Sequence[Machine] | None = None
+    ) -> tuple[StepRun, ...]:
+        """Run a phase's steps on the machines in `roles`. A machine on which a step fails skips the remaining steps.
+
+        A failing step raises nothing. A step left without machines gets a remark, unless `only_machines` limits them.
+        """
+        first_new_index = len(self.runs)
+        failed_machines: set[str] = set()
+        for step in steps:
+            runs = self._run_where_possible(phase, step, roles, failed_machines, only_machines)
+            self.runs += runs
+            self.after_step()
+            if not step.service and any(
+                each.machine in roles.replacement_names and _lacks_a_tool(each.result) for each in runs
+            ):
+                self.add_remark(_MISSING_TOOL)
+            failed_machines |= {each.machine for each in runs if not each.succeeded and not step.allow_failure}
+        return tuple(self.runs[first_new_index:])
+
+    def add_remark(self, remark: Message) -> None:
+        trace.observe(message("note on the procedure"), remark)
+        self.remarks.append(remark)
+
+    def _run_where_possible(
+        self, phase: str, step: Step, roles: MachineRoles, failed: Collection[str], only: Sequence[Machine] | None
+    ) -> list[StepRun]:
+        """Run a step on its machines, except those that have `failed` or are not among `only`."""
+        targets = roles.machines_for(step.on)
+        machines = [machine for machine in targets if machine.name not in failed]
+        if only is not None:
+            machines = [machine for machine in machines if machine in only]
+        elif not machines:
+            self._note_skipped(step, targets)
+        if not machines:
+            return []
+        label = f"# {title_of(step)}" if self._hide_commands else ""
+
+        def execute(machine: Machine, variables: Mapping[str, str]) -> CommandExit:
+            line = with_terminal_and_input(step, step.run)
+            return run_shell_line(machine, line, variables, timeout=step.timeout, stdin=step.stdin, label=label)
+
+        with trace.phase("{machines:,}: {line}", machines=machines, line=title_of(step)):
+            runs = self._run_step(phase, step, machines, roles, execute)
+            show_failures(runs)
+        return runs
+
+    def _note_skipped(self, step: Step, targets: Sequence[Machine]) -> None:
+        self.add_remark(_why_skipped(step, targets))
+
+    def _run_step(
+        self, phase: str, step: Step, machines: Sequence[Machine], roles: MachineRoles, execute: _Executor
+    ) -> list[StepRun]:
+        def run_on_machine(leader: str, machine: Machine) -> StepRun:
+            started_at = time.time()
+            result = execute(machine, {**self._variables, **roles.step_environment(machine, leader)})
+            return StepRun(phase, machine.name, step, result, started_at, ended_at=time.time())
+
+        if step.order == "together":
+            run = partial(run_on_machine, current_leader(roles.cluster))
+            return list(roles.cluster.on_each(run, machines).values())
+        runs = []
+        for number, machine in enumerate(machines):
+            if number > 0 and step.order == "rolling":
+                self._wait_ready(roles, machine)
+            runs.append(run_on_machine(current_leader(roles.cluster), machine))
+        return runs
+
+    def _wait_ready(self, roles: MachineRoles, machine: Machine) -> None:
+        try:
+            roles.cluster.wait_ready(READY_SECONDS)
+        except ConditionNotMet as problem:
+            why = summarize_error(problem)
+            self.add_remark(
+                message("continuing with {machine} although not all nodes are ready: {why}", machine=machine, why=why)
+            )
+
+
+def show_failures(runs: Sequence[StepRun]) -> None:
+    """Mark the current line of the progress as failed if one of these steps has failed."""
+    for each in runs:
+        if not each.succeeded and not each.step.allow_failure:
+            why = each.result.interruption or message("exit {status}", status=each.result.exit_code or 0)
+            trace.fail_step(message("{machine}: {line}", machine=each.machine, line=why))
+
+
+def exec_options(step: Step, variables: Collection[str]) -> list[str]:
+    """Return the options of the `docker exec` that runs a step. Each variable is a name, or NAME=VALUE."""
+    options = ["--interactive", *(f"--env={each}" for each in variables)]
+    if step.tty:
+        options.append("--tty")
+    if step.user:
+        options.append(f"--user={step.user}")
+    return options
+
+
+def with_terminal_and_input(step: Step, line: str) -> str:
+    """Return a command that runs `line` as the step's `tty` and `stdin_file` ask."""
+    if step.tty:
+        line = in_terminal(line)
+    if step.stdin_file:
+        line = f"exec < {shlex.quote(step.stdin_file)} || exit; {line}"
+    return line
+
+
+def in_terminal(line: str) -> str:
+    """Return a command that runs `line` in a terminal. Its input is not echoed, and no pager waits for a key."""
+    command = shlex.quote(f"stty rows 50 cols 200 -onlcr; {line}")
+    return f"TERM=xterm PAGER=cat SHELL=/bin/bash script --quiet --return --echo never --command {command} /dev/null"
+
+
+@dataclass(frozen=True)
+class CommandExit:
+    """The result of a command. `error_lines` are the first error messages in its whole output, ready for a report.
+
+    If `output_tail` is not the whole output, `long_output` is the name by which `search_output` finds that.
+    """
+
+    exit_code: int | None
+    interruption: Message  # why it was cut short, such as a timeout or a reboot (exit code 1); otherwise empty
+    output_tail: str
+    connection_lost: bool = False
+    error_lines: tuple[str, ...] = ()
+    long_output: str = ""
+
+
+def run_shell_line(
+    machine: Machine, line: str, variables: Mapping[str, str], *, timeout: float, stdin: str = "", label: str = ""
+) -> CommandExit:
+    """Run a command as root in bash, without a terminal and with these environment variables.
+
+    The command ends when its shell exits, and background processes keep running. After `timeout` seconds (more on
+    a slow host), it is killed with all its children. A `label` is recorded in place of the command.
+    """
+    environment = {**ROOT_VARIABLES, **variables}
+    exports = "\n".join(f"export {name}={shlex.quote(value)}" for name, value in environment.items())
+    script = f"{exports}\nmkdir -p {PROCEDURE_DIRECTORY}\ncd {PROCEDURE_DIRECTORY}\n/bin/bash -c {shlex.quote(line)}"
+    started = time.monotonic()
+    name = next_step_name()
+    upload_script(machine, name, script, stdin)
+    lost_connection = False
+    try:
+        status, interruption, output = run_script(machine, name, timeout)
+    except MachineUnreachable as error:  # nothing is known of the step after its start
+        status, interruption, output = None, summarize_error(error), ""
+        lost_connection = True
+    long_output = name if len(output.encode(errors="replace")) >= OUTPUT_TAIL_BYTES else ""
+    output = _ECHOED_END_OF_INPUT.sub("", output)
+    error_output = output  # the text in which to look for error messages
+    if long_output:  # the first errors may lie before this tail
+        error_output = ""
+        with suppress(LabBroken):  # the step's result is valid without its error lines
+            error_output = search_output(machine, name, ERROR_PATTERN)
+    output = mask_variables(strip_control_characters(output), variables)
+    error_output = mask_variables(strip_control_characters(error_output), variables)
+    trace.emit_command_finished(
+        machine.name,
+        label or line,
+        exit_status=status,
+        stdout=output,
+        stderr=str(interruption),
+        duration=time.monotonic() - started,
+        why=message("a step of the procedure"),
+    )
+    return CommandExit(status, interruption, output, lost_connection, find_error_lines(error_output), long_output)
+
+
+def mask_variables(output: str, variables: Mapping[str, str]) -> str:
+    """Replace each secret variable's value, and each line of a value that has several, by the variable's name."""
+    for variable, value in variables.items():
+        if _SECRET_NAME.search(variable):
+            for part in dict.fromkeys([value, *value.splitlines()]):  # without duplicates, the whole value first
+                if part.strip():
+                    output = output.replace(part, f"${variable}")
+    return output
+
+
+def _why_skipped(step: Step, targets: Sequence[Machine]) -> Message:
+    line = title_of(step)
+    if not targets:
+        return message("`{line}` was not run: no node matches `on: {part}`", line=line, part=step.on)
+    return message("`{line}` was skipped, because an earlier step failed on {machines:,}", line=line, machines=targets)
+
+
+def _lacks_a_tool(result: CommandExit) -> bool:
+    says_not_found = re.search(r"(command|Unit \S+) not found", result.output_tail)
+    return result.exit_code == _NOT_FOUND_STATUS or bool(result.exit_code and says_not_found)
+
+
+def title_of(step: Step) -> str:
+    """Return what progress and reports call a step: its name on one line, or else its first command."""
+    return " ".join((step.name or "").split()) or first_command(step.run or f"start {step.service}")
+
+
+def first_command(line: str) -> str:
+    """Return the first command of a shell script, skipping any `set` lines and comments."""
+    first, *others = re.sub(r"\A((set -[\w -]+|#.*)\n\s*)+", "", line.strip()).splitlines()
+    return f"{first} ..." if others else first
+
+
+def require_steps_succeeded(runs: Sequence[StepRun]) -> None:
+    """Raise UsageProblem if a setup step failed, or LabBroken if its machine was lost."""
+    if lost_connection := [run.machine for run in runs if run.result.connection_lost]:
+        raise LabBroken(message("{machines:,} cannot be reached", machines=lost_connection))
+    for run in runs:
+        if not run.succeeded and not run.step.allow_failure:
+            why = run.result.interruption or run.result.output_tail.strip() or f"exit {run.result.exit_code}"
+            text = message(
+                "The {phase} step `{line}` failed on {machine}: {why}",
+                phase=run.phase,
+                line=title_of(run.step),
+                machine=run.machine,
+                why=why,
+            )
+            raise UsageProblem(text)

@@ -1,0 +1,268 @@
+"""Replace a finding's general advice with that for the mistakes which its evidence shows. No verdict depends on it."""
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import reduce
+
+from swarmdrill._internal.base.messages import Message, from_stored_text, message
+from swarmdrill._internal.execution.error_lines import is_harmless
+from swarmdrill._internal.execution.steps import StepRun
+from swarmdrill._internal.judge.data import DATA_CAUSES, list_restored_parts
+from swarmdrill._internal.judge.database_contents import changes_of
+from swarmdrill._internal.judge.database_writes import complete_writes, to_numbers
+from swarmdrill._internal.judge.databases import DatabaseComparison, compare_databases
+from swarmdrill._internal.judge.later_changes import list_excesses
+from swarmdrill._internal.judge.moments import Fate
+from swarmdrill._internal.judge.provenance import BACKUP_FLAWS
+from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
+from swarmdrill._internal.judge.recording import Checkpoint
+from swarmdrill._internal.judge.restored_part import RestoredPart
+from swarmdrill._internal.pipeline.advice.emptied_tables import (
+    explain_emptied_tables,
+    find_emptied_tables,
+    offer_ignore,
+)
+from swarmdrill._internal.pipeline.advice.files import advise_on_files
+from swarmdrill._internal.pipeline.advice.leads import LEADS
+from swarmdrill._internal.pipeline.advice.mistakes import (
+    ENGINE_MISTAKES,
+    MISTAKES,
+    OPTIONS_VARIABLE,
+    RECIPES,
+    Evidence,
+)
+from swarmdrill._internal.pipeline.advice.shell_text import expand
+from swarmdrill._internal.pipeline.advice.swarm import advise_on_engine_errors, advise_on_state
+from swarmdrill._internal.pipeline.advice.swarm_mistakes import SWARM_MISTAKES
+from swarmdrill._internal.request.databases import DatabaseEntry
+from swarmdrill._internal.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.stacks.resolved import Model, section
+
+# Reports show only the advice of these findings, and not that of the losses which follow from them.
+_PROCEDURE_FAILURES = {Cause.STEP_FAILED, Cause.STEP_TIMED_OUT, *BACKUP_FLAWS}
+_WITHOUT_LEAD = {
+    Cause.DATABASE_DIFFERS: message(
+        "The evidence does not show the cause. It can be in the backup as well as in the restore: compare both with "
+        "the tested commands."
+    ),
+    Cause.QUERY_MISMATCH: message(
+        "Check that every task's data is saved and restored, and that the query is sorted and independent of the time. "
+        "To see what differs, list the service in data.databases."
+    ),
+}
+_MAX_MISTAKES = 3
+_MAX_LEADS = 2
+_MAX_SCRIPT_BYTES = 200_000
+_COMMENT = re.compile(r"(^|\s)#.*")
+_SERVICE_STOP = re.compile(r"scale\b.*=[\"']?[0$].*|.*--replicas[= ][\"']?[0$].*|service rm.*")
+_STACK_STOP = re.compile(r"stack (rm|down)|systemctl stop")
+_OLDER_BACKUP = "writes end after the previous backup"
+_TABLE_LOSSES = {Cause.DATABASE_DIFFERS, Cause.DATA_DISCARDED}
+
+
+def add_advice(
+    findings: Sequence[Reason],
+    checkpoints: Sequence[Checkpoint],
+    runs: Sequence[StepRun],
+    commands: str,
+    disaster: str,
+    *,
+    entries: Mapping[str, DatabaseEntry] | None = None,
+) -> list[Reason]:
+    """Return the findings, each failure with the advice that fits it.
+
+    `commands` come from `read_commands`. `entries` are those of `data.databases`, by the database's name.
+    """
+    failures = without_warnings(findings)
+    databases = [each for last in checkpoints[-1:] for each in compare_databases(last.baseline, last.observation)]
+    parts = [each for last in checkpoints[-1:] for each in list_restored_parts(last.baseline, last.observation)]
+    printed = "\n".join(_list_errors(runs))
+
+    def advise(finding: Reason) -> Message | None:
+        if checkpoints and (on_engine := advise_on_engine_errors(finding, checkpoints[-1], commands)):
+            return on_engine
+        related = [each for each in failures if _is_related(finding, each)]
+        damaged = [each for each in databases if any(_concerns(reason, each) for reason in related)]
+        evidence = Evidence(frozenset(each.database.engine for each in damaged), "", printed, commands)
+        if {each.cause for each in related} <= _TABLE_LOSSES and (
+            offer := _advise_on_emptied_tables(finding, damaged, parts, evidence, entries or {})
+        ):
+            return offer
+        # Data that the application discarded had come back, so it shows no mistake in the dump.
+        if finding.cause is Cause.DATA_DISCARDED:
+            return finding.specific_advice
+        symptoms = [f"{each.id} after {disaster}: {each.text}" for each in related]
+        symptoms += [symptom for each in damaged for symptom in _list_symptoms(each)]
+        if "no writes" in symptoms and not any(_may_stop(commands, each.database.service) for each in damaged):
+            symptoms.append("lost while running")
+        advice = finding.specific_advice or choose_advice(
+            finding.cause, replace(evidence, symptoms="\n".join(symptoms))
+        )
+        if not checkpoints:
+            return advice
+        on_files = advise_on_files(replace(finding, specific_advice=advice), checkpoints[-1])
+        return on_files or advice or advise_on_state(finding, checkpoints[-1])
+
+    def advise_on_warning(warning: Reason) -> Message | None:
+        """No control runs once a drill has failed, so this may be what fails the next one."""
+        unproven = [each for each in databases if warning.cause is Cause.DATA_NOT_PROVEN and _concerns(warning, each)]
+        offer = _advise_on_emptied_tables(warning, unproven, parts, Evidence(frozenset(), "", printed), entries or {})
+        return offer or warning.specific_advice
+
+    return [
+        replace(each, specific_advice=advise(each) if each in failures else advise_on_warning(each))
+        for each in findings
+    ]
+
+
+def _advise_on_emptied_tables(
+    finding: Reason,
+    copies: Sequence[DatabaseComparison],
+    parts: Sequence[RestoredPart],
+    evidence: Evidence,
+    entries: Mapping[str, DatabaseEntry],
+) -> Message | None:
+    """Advise on a database's other damage, and then on its emptied tables; None if it has no such tables."""
+    comparison = next((each for each in copies if each.state.machine == finding.machine and any(each.findings())), None)
+    comparison = comparison or next(iter(copies), None)
+    if comparison is None:
+        return None
+    excesses = [each for part in parts if part.database is comparison.database for each in list_excesses(part)]
+    if not (tables := find_emptied_tables(comparison, excesses)):
+        return None
+    names = "|".join(re.escape(each.partition(" ")[2].rpartition(".")[2]) for each in tables)
+    mention = re.compile(rf"(?<!\w)({names})(?![^\W_])")  # also in the name of an index, such as orders_pkey
+    if mention.search(evidence.printed):  # a load that failed is nobody's intention
+        return None
+    others = "\n".join(each for each in _list_symptoms(comparison) if not mention.search(each) and each != "no writes")
+    evidence = replace(evidence, symptoms=others)
+    other_advice = choose_advice(Cause.DATABASE_DIFFERS, evidence, names_recipe=False) if others else None
+    database = comparison.database
+    offer = offer_ignore(database, tables, entries.get(database.name))
+    if finding.cause is Cause.DATA_DISCARDED:  # its own advice says how to keep the rows
+        return join_sentences([finding.advice, offer])
+    return join_sentences([*filter(None, [other_advice]), *explain_emptied_tables(comparison, tables), offer])
+
+
+def choose_advice(cause: Cause, evidence: Evidence, *, names_recipe: bool = True) -> Message | None:
+    """Return the advice for the known mistakes, followed by the engine's recipe; None if there is neither."""
+    advice = [text for mistake in (*SWARM_MISTAKES, *MISTAKES) if (text := mistake.advise(evidence))][:_MAX_MISTAKES]
+    recipes = [page for engine, page in RECIPES.items() if engine in evidence.engines]
+    if cause in _PROCEDURE_FAILURES:  # it leaves every later database unrestored, whatever the step failed at
+        is_database_error = any(each.printed and each.advise(evidence) for each in ENGINE_MISTAKES)
+        recipes = recipes if is_database_error and len(recipes) == 1 else []
+    elif not advice and _OLDER_BACKUP in evidence.symptoms.splitlines():
+        advice = [
+            message(
+                "Its writes end between the drill's last two backups, so an older backup was probably restored. Make "
+                "the restore choose the newest, for example by sorting dated names. If it does, check that each backup "
+                "waits for a new dump or snapshot. If the backup is meant to trail the database, set max_lag."
+            )
+        ]
+    if recipes and not advice and cause in _WITHOUT_LEAD:
+        advice = [text for lead in LEADS if (text := lead.advise(evidence))][:_MAX_LEADS] or [_WITHOUT_LEAD[cause]]
+    if recipes and names_recipe:
+        advice = [*(advice or [cause.advice]), message("Recipe: {pages:,}", pages=map(from_stored_text, recipes))]
+    return join_sentences(advice)
+
+
+def advise_on_errors(run: StepRun) -> Message | None:
+    """Return the advice that a failed step's errors give by themselves. It quotes nothing."""
+    evidence = Evidence(frozenset(), Cause.STEP_FAILED.value, "\n".join(_list_errors([run])))
+    return choose_advice(Cause.STEP_FAILED, evidence)
+
+
+def join_sentences(advice: Sequence[Message]) -> Message | None:
+    if not advice:
+        return None
+    return reduce(lambda first, second: message("{first} {second}", first=first, second=second), advice)
+
+
+def read_commands(drill: LoadedDrill, runs: Sequence[StepRun], stacks: Iterable[Model] = ()) -> str:
+    """Return the backup's and the restore's commands, with the carried scripts that they name, without comments."""
+    texts = [*dict.fromkeys(run.step.run for run in runs if run.phase in ("backup", "restore"))]
+    carried = map(drill.resolve_path, drill.spec.carry)
+    unread = {file for path in carried for file in (path, *path.rglob("*")) if file.is_file()}
+    while named := {file for file in unread if any(file.name in text for text in texts)}:
+        unread -= named
+        scripts = (file for file in sorted(named) if file.stat().st_size <= _MAX_SCRIPT_BYTES)
+        texts += [file.read_text(encoding="utf-8-sig", errors="replace") for file in scripts]
+    texts += [text for stack in stacks for text in _list_dump_settings(stack)]
+    return expand(_COMMENT.sub("", "\n".join(texts)).replace("\\\n", " "))
+
+
+def _list_dump_settings(stack: Model) -> Iterator[str]:
+    """Yield the commands of the services that dump a database, and the variables that hold a dump's options."""
+    for name in section(stack, "services"):
+        service = section(stack, "services", name)
+        for key in ("entrypoint", "command"):
+            words = service.get(key) or ""
+            command = " ".join(map(str, words)) if isinstance(words, list) else str(words)
+            if re.search("pg_dump|mysqldump|mariadb-dump|mongodump", command):
+                yield command.replace("$$", "$")
+        variables = section(service, "environment")
+        yield from (f"{each} {variables[each]}" for each in variables if re.fullmatch(OPTIONS_VARIABLE, each))
+
+
+def _may_stop(commands: str, service: str) -> bool:
+    """Whether a command stops this service, or one whose name is computed."""
+    stops = _SERVICE_STOP.findall(commands)
+    return any(service in each or "$" in each for each in stops) or bool(_STACK_STOP.search(commands))
+
+
+def _list_errors(runs: Sequence[StepRun]) -> Iterator[str]:
+    """Yield the errors of the procedure's steps. A harmless one counts only if its step ended there."""
+    for run in (each for each in runs if each.phase in ("backup", "restore")):
+        yield from (line for line in run.result.error_lines if not is_harmless(line))
+        if not run.succeeded:
+            yield from (f"stopped at: {line}" for line in run.result.output_tail.strip().splitlines()[-1:])
+
+
+def _is_related(finding: Reason, other: Reason) -> bool:
+    if finding.cause in _PROCEDURE_FAILURES:
+        return True
+    if finding.cause in DATA_CAUSES:
+        return other.subject == finding.subject
+    return other.cause is finding.cause
+
+
+def _concerns(reason: Reason, comparison: DatabaseComparison) -> bool:
+    database = comparison.database
+    is_named_by_store = reason.cause in (Cause.QUERY_MISMATCH, Cause.DATA_NOT_PROVEN)
+    return reason.subject == str(database) or (
+        is_named_by_store and reason.subject.partition(" ")[2] in database.stores
+    )
+
+
+def _ends_after_previous_backup(comparison: DatabaseComparison) -> bool:
+    """Return whether it has every write up to a moment between the starts of the last two backups, and no later one."""
+    expected, present = comparison.database.writes, complete_writes(comparison.state)
+    if expected is None or not present or not any(each.cause is Cause.WRITES_LOST for each in comparison.findings()):
+        return False
+    lost = to_numbers(expected.last_backup) - present
+    return to_numbers(expected.previous_backup) <= present and min(lost, default=0) > max(present)
+
+
+def _list_symptoms(comparison: DatabaseComparison) -> Iterator[str]:
+    contents = comparison.state.contents
+    if contents is None:
+        return
+    if comparison.database.writes and not any(comparison.state.writes):
+        yield "no writes"
+    yield from (f"missing {name}" for name in contents.missing)
+    had_rows = contents.rows or contents.rows_of_lost_tables
+    if had_rows and contents.rows == sum(each.missing for each in contents.tables):
+        yield "no rows"
+    for name in contents.changed:
+        yield f"changed {name} in {', '.join(contents.objects.properties.get(name, ()))}"
+    yield from (f"lowered {kind} of {name}" for name, kind in contents.objects.lowered)
+    yield from (f"behind {name}" for name in contents.counters_behind)
+    if _ends_after_previous_backup(comparison):  # that explains its rows
+        yield _OLDER_BACKUP
+        return
+    for table in contents.tables:
+        if table.missing == table.expected and changes_of(table, Fate.LOST):
+            yield f"emptied {table.name}"
+        for change in changes_of(table, Fate.LOST):
+            yield f"{change.fault} rows of {table.name}" + (" while in use" if change.users else "")

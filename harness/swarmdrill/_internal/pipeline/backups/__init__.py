@@ -1,1 +1,0 @@
-"""Transfer and check the files that a backup wrote."""

@@ -1,0 +1,296 @@
+"""Check everything about a drill that can be known without a lab, and collect all problems."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from operator import attrgetter
+from pathlib import Path
+
+from swarmdrill._internal.base import locations
+from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.execution import network, servers
+from swarmdrill._internal.execution.images.exports import list_host_images
+from swarmdrill._internal.lab.machines import daemon_json, registry
+from swarmdrill._internal.lab.machines.build import packages
+from swarmdrill._internal.lab.machines.capabilities import OWN_CLOCK, SERVICE_VIPS
+from swarmdrill._internal.lab.machines.isolation import IsolatingProvider
+from swarmdrill._internal.lab.machines.provider import Provider
+from swarmdrill._internal.pipeline.monitoring import probe_counts
+from swarmdrill._internal.pipeline.proof_rule import find_acceptance_errors, warn_of_untested_data
+from swarmdrill._internal.preflight.init_scripts import check_init_scripts
+from swarmdrill._internal.preflight.needed_files import find_carried_file
+from swarmdrill._internal.preflight.procedure_checks import (
+    Flaw,
+    find_excluded_databases,
+    find_missing_files,
+    warn_of_lost_backups,
+)
+from swarmdrill._internal.preflight.service_step_checks import find_service_step_errors
+from swarmdrill._internal.preflight.share_checks import find_share_errors, find_unused_shares
+from swarmdrill._internal.preflight.uncovered import find_uncovered
+from swarmdrill._internal.request.accept_rules import find_unknown_fields
+from swarmdrill._internal.request.backup_services.recognition import warn_of_open_lab
+from swarmdrill._internal.request.carried_scripts import find_script_warnings
+from swarmdrill._internal.request.declared import DeclaredData
+from swarmdrill._internal.request.doubtful_values import find_doubtful_values
+from swarmdrill._internal.request.drill_file import Drill, LoadedDrill, Step
+from swarmdrill._internal.request.fields import MACHINE_NAME, On
+from swarmdrill._internal.request.file_sizes import require_copyable_size
+from swarmdrill._internal.request.image_archives import require_loadable
+from swarmdrill._internal.request.stacks import binds, checks, file_servers, host_warnings, placement, redirection
+from swarmdrill._internal.request.stacks.helper_images import add_named_images
+from swarmdrill._internal.request.stacks.images import (
+    ArchivedImage,
+    ImageSources,
+    has_only_built_in_stacks,
+    read_archived_images,
+)
+from swarmdrill._internal.request.stacks.loading import interpolated_externals, interpolated_nodes, load_stack
+from swarmdrill._internal.request.stacks.postgres_mounts import find_refused_mounts
+from swarmdrill._internal.request.stacks.resolved import KeyPath, ResolvedStack
+from swarmdrill._internal.request.stacks.shares import plan_shares
+from swarmdrill._internal.request.stacks.substitutes import LabTraits, adapt
+
+# drill.yaml's lists of steps.
+PHASES = (
+    "provision",
+    "prepare",
+    "backup",
+    "restore",
+    "data.seed",
+    "data.change",
+    "data.traffic",
+    "upgrade.before",
+    "upgrade.after",
+)
+
+
+@dataclass
+class Preflight:
+    """The stacks as the lab will deploy them, with the problems and warnings found so far."""
+
+    stacks: dict[str, ResolvedStack] = field(default_factory=dict)
+    problems: list[Message] = field(default_factory=list)
+    warnings: list[Message] = field(default_factory=list)
+    substitutions: list[Message] = field(default_factory=list)  # the ways in which the lab differs from production
+
+    @contextmanager
+    def collect_problems(self) -> Iterator[None]:
+        """Record a UsageProblem instead of raising it."""
+        try:
+            yield
+        except UsageProblem as problem:
+            self.problems.append(problem.message)
+
+    def add_flaws(self, flaws: Iterable[Flaw], *, may_refuse: bool = True) -> None:
+        for each in flaws:
+            (self.problems if each.is_certain and may_refuse else self.warnings).append(each.text)
+
+    def raise_if_problems(self) -> None:
+        if self.problems:
+            raise UsageProblem(message("{lines:lines}", lines=dict.fromkeys(self.problems)))
+
+
+def check_drill(
+    drill: LoadedDrill,
+    settings: Settings,
+    environment: Mapping[str, str],
+    *,
+    host_mode_ports: bool,
+    use_stand_ins: bool = False,
+    causes_disasters: bool = True,
+) -> Preflight:
+    """Load the stacks, adapt them to the lab and check them. Nothing is started, pulled or written.
+
+    `host_mode_ports` publishes every port in host mode. `use_stand_ins` replaces service images with a stub server.
+    """
+    result = Preflight()
+    spec = drill.spec  # the parsed contents of drill.yaml
+    provider = registry.selected_provider(settings)
+    with result.collect_problems():
+        drill.require_files()
+        require_copyable_size(map(drill.resolve_path, spec.carry))
+    for entry in spec.all_stacks:  # skip those with a missing file, which `require_files` has reported
+        if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
+            with result.collect_problems():
+                result.stacks[entry.name] = load_stack(drill, entry, environment)
+    archived: dict[str, ArchivedImage] = {}
+    are_archives_listed = True
+    for archive in filter(Path.exists, drill.image_archives):
+        with result.collect_problems():
+            require_loadable([archive])
+            listing = read_archived_images(archive)  # None if the archive cannot be listed
+            archived.update(listing or {})
+            are_archives_listed = are_archives_listed and listing is not None
+    has_vips, why_no_vips = provider.can(SERVICE_VIPS)  # without virtual IPs, the lab has no ingress mesh either
+    image_sources = ImageSources(
+        archived,
+        provider.host,
+        settings.registry,
+        use_stand_ins,
+        archived_volumes={name: each.volume_paths for name, each in archived.items()},
+        named=drill.image_names,
+        archived_architectures={name: each.architecture for name, each in archived.items()},
+        prefers_built_in=has_only_built_in_stacks(drill),
+    )
+    lab = LabTraits(
+        nodes=placement.lab_nodes(settings.managers, settings.workers, interpolated_nodes(spec, result.stacks)),
+        image_sources=image_sources,
+        host_mode_ports=host_mode_ports,
+        has_vips=has_vips,
+        is_isolated=spec.lab.is_isolated,
+        is_sealed=spec.lab.is_isolated and not spec.lab.allow,  # isolated without any exception
+        labels_known=not spec.has_setup_steps,  # such steps may label the nodes
+        shares=plan_shares(spec, result.stacks),
+    )
+    for name, stack in result.stacks.items():  # adapt each stack to that lab, and check it alone
+        stack.adaptation = adapt(name, stack, lab)
+        result.substitutions += stack.adaptation.substitutions
+        result.problems += checks.find_deploy_errors(name, stack)
+        if not spec.has_setup_steps:  # such steps may add the labels, plugins and images that the services need
+            _check_services_can_start(result, stack, lab, provider, are_archives_listed=are_archives_listed)
+    result.problems += checks.find_port_conflicts(result.stacks)  # from here on, check the drill as a whole
+    result.problems += add_named_images(drill, result.stacks, image_sources)
+    result.substitutions += image_sources.describe_unpulled(list_host_images(result.stacks))
+    result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
+    result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)
+    result.problems += _find_missing_input_files(drill)
+    result.add_flaws(find_missing_files(drill, _list_steps(spec)), may_refuse=causes_disasters)
+    result.problems += servers.find_server_errors(drill, result.stacks)
+    shared_stores: set[str] = set()
+    if len(result.stacks) == len(spec.all_stacks):  # every stack was loaded
+        declared = DeclaredData(drill, result.stacks)
+        result.problems += [
+            *declared.problems(),
+            *find_service_step_errors(declared),
+            *find_acceptance_errors(declared),
+        ]
+        with result.collect_problems():
+            daemon, (has_own_kernel, _why) = daemon_json.load_daemon_config(settings), provider.can(OWN_CLOCK)
+            result.problems += find_share_errors(declared, daemon, has_own_kernel=has_own_kernel)
+        result.problems += redirection.find_redirect_errors(drill, result.stacks)
+        if causes_disasters:
+            result.warnings += [*warn_of_untested_data(declared, lab.nodes), *warn_of_lost_backups(declared)]
+            result.add_flaws(find_excluded_databases(declared))
+        result.warnings += declared.warnings(causes_disasters=causes_disasters)
+        result.warnings += find_unused_shares(declared)
+        shared_stores = {each.name for each in declared.mounts if declared.shared_path_of(each.name)}
+        result.warnings += find_refused_mounts(result.stacks, image_sources)
+        uncovered = find_uncovered(declared, lab.image_sources)
+        result.warnings += uncovered.warnings_without_drill_file() if drill.is_generated else uncovered.warnings()
+        result.warnings += host_warnings.find_foreign_images(result.stacks, image_sources)
+        if not provider.can(OWN_CLOCK)[0]:  # the nodes share this host's kernel
+            result.warnings += host_warnings.find_kernel_warnings(result.stacks, lists_data=declared.lists_data)
+        why_no_mesh = "" if has_vips or host_mode_ports else why_no_vips
+        result.problems += probe_counts.find_probe_errors(drill, result.stacks, no_mesh_reason=why_no_mesh)
+    if unsupported := network.why_isolation_unsupported(spec.lab, provider):
+        result.problems.append(drill.file.error_at(("lab", "network"), unsupported).message)
+    for name in sorted(spec.lab.nodes.keys() - lab.nodes.keys()):  # configured in drill.yaml, but not in the lab
+        result.problems.append(drill.file.error_at(("lab", "nodes", name), _missing_node_error(name)).message)
+    if spec.lab.packages:
+        with result.collect_problems():
+            packages.require_apt()
+    with result.collect_problems():
+        result.substitutions += daemon_json.load_daemon_config(settings).dropped_keys_message
+    result.substitutions += _describe_placeholders(drill, result.stacks, environment)
+    result.substitutions += redirection.describe_redirects(spec, result.stacks)
+    result.warnings += redirection.find_unmatched_variables(drill, result.stacks)
+    result.warnings += _isolation_warnings(drill, provider)
+    result.warnings += warn_of_open_lab(spec.lab, result.stacks)
+    commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(spec))
+    result.warnings += find_script_warnings(drill, commands)
+    init_scripts = check_init_scripts(drill, shared_stores)
+    result.problems += init_scripts.problems
+    result.warnings += init_scripts.warnings
+    result.warnings += servers.find_old_aws_cli(spec, settings.engine)
+    result.warnings += find_doubtful_values(drill)
+    result.warnings += find_unknown_fields(drill)
+    set_in_environment = {name for stack in result.stacks.values() for name in stack.variables if environment.get(name)}
+    if names := sorted(set_in_environment - spec.variables.keys()):
+        result.warnings.append(message("The lab gets these variables from your environment: {names:,}", names=names))
+    # Last, because a terminal's question about them follows.
+    result.warnings += file_servers.find_storage_warnings(spec.lab, result.stacks)
+    return result
+
+
+def _check_services_can_start(
+    result: Preflight, stack: ResolvedStack, lab: LabTraits, provider: Provider, *, are_archives_listed: bool
+) -> None:
+    """Add the stack's placement, reservation and image problems. An idle service is one that gets no task."""
+    result.problems += checks.find_scheduling_errors(stack, lab)
+    idle_services = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
+    if provider.host.uses_default_socket:  # reservations are compared with this host, so it must be the lab's host
+        result.problems += checks.find_oversized_reservations(stack, idle_services)
+    if are_archives_listed:  # an image archive that cannot be listed may have any image
+        result.problems += checks.find_missing_images(stack, lab.image_sources, stack.services.keys() - idle_services)
+        result.warnings += checks.find_missing_images(stack, lab.image_sources, idle_services)
+
+
+def find_unknown_step_nodes(drill: LoadedDrill, settings: Settings) -> Iterator[Message]:
+    """Yield a problem for each step that names a node which the lab does not have."""
+    nodes = placement.lab_nodes(settings.managers, settings.workers, {})
+    for phase in PHASES:
+        for number, step in enumerate(attrgetter(phase)(drill.spec)):
+            name = "worker1" if step.on == On.WORKERS else step.on  # `on: workers` needs at least one worker
+            if MACHINE_NAME.fullmatch(name) and name not in nodes:
+                yield drill.file.error_at((*phase.split("."), number, "on"), _missing_node_error(step.on)).message
+
+
+def _list_steps(spec: Drill) -> dict[KeyPath, Sequence[Step]]:
+    steps_by_key: dict[KeyPath, Sequence[Step]] = {tuple(each.split(".")): attrgetter(each)(spec) for each in PHASES}
+    for number, name in enumerate(spec.disaster_names):
+        steps_by_key["disasters", number, "steps"] = spec.custom_disasters.get(name, ())
+    return steps_by_key
+
+
+def _find_missing_input_files(drill: LoadedDrill) -> Iterator[Message]:
+    """Yield a problem for each `stdin_file` that the machines will not have."""
+    for key_path, steps in _list_steps(drill.spec).items():
+        for number, step in enumerate(steps):
+            if step.stdin_file and not find_carried_file(step.stdin_file, drill.spec.carry, drill.directory):
+                text = message(
+                    "{file} is not a carried file. Add it to `carry`, and give its path below /opt/procedure.",
+                    file=step.stdin_file,
+                )
+                yield drill.file.error_at((*key_path, number, "stdin_file"), text).message
+
+
+def _missing_node_error(name: str) -> Message:
+    return message("the lab has no {machine}. Raise lab.managers or lab.workers, or name another node.", machine=name)
+
+
+def _describe_placeholders(
+    drill: LoadedDrill, stacks: Mapping[str, ResolvedStack], environment: Mapping[str, str]
+) -> Iterator[Message]:
+    """Yield a line for each kind of thing that the stacks need from outside, and that the lab makes up."""
+    external = interpolated_externals(drill.spec, stacks)
+    variables = [name for name in external.variables if not environment.get(name) and name not in drill.spec.variables]
+    files = [each for each in external.files if not drill.resolve_path(each).is_file()]
+    for names, text in (
+        (variables, message("placeholder variables")),
+        (external.secrets, message("placeholder secrets")),
+        (external.configs, message("placeholder configs")),
+        (files, message("placeholder files")),
+        (external.networks, message("external networks, created as attachable overlays")),
+        (external.volumes, message("external volumes, created empty")),
+    ):
+        if names:
+            yield message("{kind}: {names:,}", kind=text, names=names)
+    yield from filter(None, (binds.read_bind(each, drill.directory).substitution for each in external.binds))
+
+
+def _isolation_warnings(drill: LoadedDrill, provider: Provider) -> Iterator[Message]:
+    lab = drill.spec.lab
+    if lab.network is None and drill.is_generated:
+        yield message("The lab is not isolated, so your services can reach production. Add --isolate.")
+    elif lab.network is None and not drill.file.path.is_relative_to(locations.PACKAGE_DIRECTORY):
+        yield message(
+            "The lab is not isolated, so your scripts and services can reach production. In a drill file, set "
+            "lab.network to `isolated`, or to `open` to accept the risk. With `upgrade`, add --isolate."
+        )
+    if lab.is_isolated and isinstance(provider, IsolatingProvider) and not provider.has_firewall:
+        yield message("{name} labs can still reach this host, and blocked attempts are not listed.", name=provider.name)
+    if lab.is_isolated and drill.spec.procedure:
+        yield message("The Python procedure runs on this host, so the lab's isolation does not confine it.")

@@ -1,0 +1,132 @@
+"""Find the project's files that commands and scripts name, and that the lab's machines therefore need.
+
+`init` puts them under `carry`, and the preflight check reports those that are missing there. This reads text and runs
+nothing, so it cannot be sure that a file is really needed.
+"""
+
+import os
+import posixpath
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from swarmdrill._internal.execution.provisioning import carried_path
+from swarmdrill._internal.execution.steps import PROCEDURE_DIRECTORY
+
+_MAX_SCRIPT_BYTES = 256 << 10
+_DATA_SUFFIXES = (".sql", ".html", ".md", ".txt", ".json", ".csv", ".log")
+_HERE = "@here@"  # stands for the directory of the script that is being read
+_COMMENT = re.compile(r"(?m)(^|[ \t])#.*")
+_PRINTED_TEXT = re.compile(r"""\b(echo|printf|print\(|die|fail|log)[ \t]*(-\w+[ \t]+)?("[^"$`\n]*"|'[^'\n]*')""")
+_OWN_DIRECTORY = re.compile(r"\$\((cd|dirname|realpath|readlink)\b[^\n/]{0,200}\$\{?(0|BASH_SOURCE)\b[^\n/]{0,200}\)")
+_OWN_PREFIX = re.compile(r"\$\{(0|BASH_SOURCE(\[0\])?)%/\*\}")
+_CHANGES_DIRECTORY = r"(?<![\w-])(?:cd|pushd)[ \t]+(?:(?:--|-P)[ \t]+)?(?P<directory>[^\s;&|)]+)"
+_WORD = re.compile(rf"{_CHANGES_DIRECTORY}|(?P<path>[\w@$.{{}}/+-]+)")
+_WRITTEN = re.compile(r"(?:>|\btar[ \t]+-?\w*c\w*f[ \t]|[ \t]-o[ \t]|\btee[ \t])[ \t]*(?:\./)?([\w./-]+)")
+_PYTHON_IMPORT = re.compile(r"(?m)^[ \t]*(?:from|import)[ \t]+(\w+)")
+# Of all the paths in a Compose file, deploying it reads only those of configs, secrets and environment files.
+_DEPLOYS = re.compile(r"\bstack\W{1,4}(deploy|up)\b")
+_COMPOSE_FILE = re.compile(r"(?m)^[\"']?services[\"']?:")
+_COMPOSE_REFERENCE = re.compile(r"\b(?:env_)?file:[\s\[\"'-]*([\w./-]+)")
+
+
+@dataclass(frozen=True)
+class NeededFile:
+    entry: str  # to add to `carry`
+    named_by: str  # a script's path in the lab; empty for a command
+
+
+@dataclass(frozen=True)
+class _Text:
+    content: str
+    name: str = ""  # the script's path in the lab; empty for a command
+    file: Path | None = None
+
+    @property
+    def is_compose_file(self) -> bool:
+        return bool(self.file and _COMPOSE_FILE.search(self.content))
+
+
+def find_uncarried_files(commands: Iterable[str], carry: Sequence[str], project: Path) -> list[NeededFile]:
+    """Return the files that `carry` lacks, although the commands name them, directly or through other files."""
+    pending = [_Text(each) for each in commands]
+    seen, written = set[str](), set[str]()
+    needed = []
+    for text in pending:  # it grows meanwhile
+        written.update(_WRITTEN.findall(re.sub("[\"']", "", text.content)))
+        for name, original in _list_named_files(text, project):
+            carried = find_carried_file(name, carry, project)
+            if name in seen or not (carried or os.path.isfile(original)):  # noqa: PTH113 (a word may be too long)
+                continue
+            seen.add(name)
+            entry = os.path.relpath(original, project)
+            if not carried and carried_path(entry) == name:
+                needed.append(NeededFile(entry, text.name))
+            pending.append(_Text(_read_script(carried or original), name, carried or original))
+    deploys = any(_DEPLOYS.search(_COMMENT.sub("", each.content)) for each in pending)
+    only_copied = set() if deploys else {each.name for each in pending if each.is_compose_file}
+    # A file that the commands write, such as a dump, may be left from a run on this host.
+    return [each for each in needed if each.entry not in written and each.named_by not in only_copied]
+
+
+def find_carried_file(name: str, carry: Iterable[str], project: Path) -> Path | None:
+    """Return the file on this host that the machines get as `name`, a path in or below /opt/procedure."""
+    path = Path(os.path.normpath(Path(PROCEDURE_DIRECTORY, name)))
+    for entry in carry:
+        target = Path(PROCEDURE_DIRECTORY, carried_path(entry))
+        if path.is_relative_to(target) and os.path.isfile(file := project / entry / path.relative_to(target)):  # noqa: PTH113
+            return file
+    return None
+
+
+def _read_script(file: Path) -> str:
+    """Return the start of a file's text; empty if it is data, binary or unreadable."""
+    if file.suffix.lower() in _DATA_SUFFIXES:
+        return ""
+    try:
+        with file.open("rb") as stream:
+            content = stream.read(_MAX_SCRIPT_BYTES)
+    except OSError:
+        return ""
+    return "" if b"\0" in content else content.decode("utf-8-sig", errors="replace")
+
+
+def _list_named_files(text: _Text, project: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the path in the lab and the path on this host for each word that may name a file."""
+    for path in _list_paths(text):
+        if text.file and path.startswith(f"{_HERE}/"):
+            relative = path.removeprefix(f"{_HERE}/")
+            name, original = posixpath.join(posixpath.dirname(text.name), relative), text.file.parent / relative
+        else:
+            name = path.removeprefix(f"{PROCEDURE_DIRECTORY}/")
+            original = project / name
+        if not (name := posixpath.normpath(name)).startswith(("/", "../")):
+            yield name, Path(os.path.normpath(original))
+
+
+def _list_paths(text: _Text) -> Iterator[str]:
+    content = _PRINTED_TEXT.sub("", _COMMENT.sub("", text.content))
+    if text.is_compose_file:
+        yield from (f"{_HERE}/{each}" for each in _COMPOSE_REFERENCE.findall(content))
+        return
+    if text.name.endswith(".py"):
+        yield from (f"{_HERE}/{each}.py" for each in _PYTHON_IMPORT.findall(content))
+    directory = "."
+    for word in _WORD.finditer(_mark_own_directory(content)):
+        if word["directory"]:
+            directory = _join(directory, word["directory"])
+        elif re.search("[./_-]", word["path"]):  # a plain word, such as `backup`, is rarely a file
+            yield _join(directory, word["path"])
+
+
+def _join(directory: str, path: str) -> str:
+    return path if path.startswith((_HERE, "$", "~")) else posixpath.join(directory, path)
+
+
+def _mark_own_directory(script: str) -> str:
+    """Remove quotes, and replace each way in which a shell script spells its own directory."""
+    script = _OWN_PREFIX.sub(_HERE, _OWN_DIRECTORY.sub(_HERE, re.sub("[\"']", "", script)))
+    for variable in set(re.findall(rf"\b(\w+)={_HERE}(?!/)", script)):
+        script = re.sub(rf"\$({variable}\b|\{{{variable}\}})", _HERE, script)
+    return script

@@ -1,0 +1,114 @@
+"""Find what would keep a drill from testing its procedure, without a lab: missing files, backups that do not outlast
+a disaster, and databases whose data is excluded.
+
+Only what cannot work is a problem. Whatever a step might still put right is a warning.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+
+from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
+from swarmdrill._internal.preflight.needed_files import find_uncarried_files
+from swarmdrill._internal.request.carried_scripts import read_carried_files
+from swarmdrill._internal.request.databases import DatabaseEntry
+from swarmdrill._internal.request.declared import DeclaredData, Mount
+from swarmdrill._internal.request.disaster_traits import DataImpact, Loss, LostMachines, traits_of
+from swarmdrill._internal.request.drill_file import DisasterName, LoadedDrill, Step
+from swarmdrill._internal.request.fields import On
+from swarmdrill._internal.request.stacks.resolved import KeyPath
+
+_SENDS_FILES = re.compile(r"\b(ssh|scp|sftp|rsync|rclone|ftp|curl|wget|nc|mount|aws|mc|s3)\b|://")
+_DATA_DIRECTORY = re.compile(r"/var/lib/(postgresql/data|mysql)|/data/db|/bitnami/(postgresql|mysql|mariadb|mongodb)")
+_REDIS_DIRECTORY = re.compile(r"/data|/bitnami/(redis|valkey)/data")
+
+
+@dataclass(frozen=True)
+class Flaw:
+    text: Message
+    is_certain: bool = False
+
+
+def find_missing_files(drill: LoadedDrill, steps_by_key: Mapping[KeyPath, Sequence[Step]]) -> Iterator[Flaw]:
+    """Yield each file of the project that a step on a machine needs, and that `carry` lacks."""
+    spec = drill.spec
+    commands = [step.run for steps in steps_by_key.values() for step in steps if not step.service]
+    earlier_steps = (*spec.provision, *spec.prepare, *spec.data.seed, *spec.data.change, *spec.data.traffic)
+    first_steps = spec.backup[:1] if all(each.service for each in earlier_steps) else []  # nothing can create its file
+    first_commands = [each.run.strip() for each in first_steps if not each.service and not each.allow_failure]
+    for needed in find_uncarried_files(commands, spec.carry, drill.directory):
+        text = message("A step names {file}, which the machines will not have. Add it to `carry`.", file=needed.entry)
+        if needed.named_by:
+            text = message(
+                "{script} names {file}, which the machines will not have. Add it to `carry`.",
+                script=needed.named_by,
+                file=needed.entry,
+            )
+        runs_only_it = re.compile(rf"\./{re.escape(needed.entry)}( [^|&;\n]*)?")
+        is_certain = any(map(runs_only_it.fullmatch, first_commands))
+        yield Flaw(drill.file.error_at(("carry",) if spec.carry else ("backup",), text).message, is_certain)
+
+
+def warn_of_lost_backups(declared: DeclaredData) -> Iterator[Message]:
+    """Name the disasters that destroy every place to which the backup can have written."""
+    drill = declared.drill.spec
+    if drill.procedure or drill.keep or drill.servers.endpoints or declared.share_plan.shares or drill.lab.allow:
+        return
+    scripts = [content.decode(errors="replace") for _, content in read_carried_files(declared.drill)]
+    if any(map(_SENDS_FILES.search, [*(each.run for each in drill.backup), *scripts])):
+        return
+    fatal = [each for each in drill.disaster_names if all(_loses_output(each, step, declared) for step in drill.backup)]
+    if fatal:
+        yield message(
+            "The backup will not outlast {disasters:,}, so there is nothing to restore. If you copy it off the nodes, "
+            "add its directory or volume to `keep`. If it goes to a server, add that to `servers`.",
+            disasters=[each.value for each in fatal],
+        )
+
+
+def _loses_output(disaster: DisasterName, step: Step, declared: DeclaredData) -> bool:
+    traits = traits_of(disaster)
+    if step.service:
+        if not declared.drill.spec.lab.is_isolated:  # its settings may name a server outside the lab
+            return False
+        mounts = _list_writable_mounts(step.service, declared)
+        listed = declared.resolve_stores(*declared.data.binds)
+        is_wiped = bool(mounts) and all(each.kind == "volume" or each.name in listed for each in mounts)
+        return traits.loss is Loss.EVERYTHING or (traits.data is DataImpact.ALL_LOST and is_wiped)
+    if step.on == On.CLIENT or traits.machines is not LostMachines.ALL_MANAGERS:
+        return False
+    return traits.loss is Loss.EVERYTHING or not step.on.startswith(("worker", On.ALL))
+
+
+def _list_writable_mounts(service: str, declared: DeclaredData) -> list[Mount]:
+    mounts = (each for each in declared.mounts if each.service in declared.resolve_services(service))
+    return [each for each in mounts if not each.read_only and not each.unsupported_reason]
+
+
+def find_excluded_databases(declared: DeclaredData) -> Iterator[Flaw]:
+    """Yield each listed database whose data is in an excluded store. Version 2 can never prove that store."""
+    rule, excluded = read_proof_rule(declared), declared.resolve_stores(*declared.data.exclude)
+    for number, entry in enumerate(declared.data.databases):
+        mounts = _list_writable_mounts(entry.service, declared)
+        holders = [each for each in mounts if _holds_data(each, entry, declared)]
+        are_all_excluded = all(each.name in excluded for each in mounts)
+        stores = [each.name for each in (holders or mounts) if each.name in excluded]
+        if stores and (holders or are_all_excluded):
+            text = message(
+                "{service} is a listed database, but data.exclude lists {stores:,}. If the database needs no backup, "
+                "remove it from data.databases. Otherwise remove the exclusion.",
+                service=entry.service,
+                stores=stores,
+            )
+            is_accepted = not rule.accepted.isdisjoint({*stores, *declared.resolve_services(entry.service)})
+            is_certain = bool(holders) and are_all_excluded and rule.is_required and not is_accepted
+            yield Flaw(declared.drill.file.error_at(("data", "databases", number), text).message, is_certain)
+
+
+def _holds_data(mount: Mount, entry: DatabaseEntry, declared: DeclaredData) -> bool:
+    if entry.sqlite:
+        return PurePosixPath(entry.sqlite).is_relative_to(mount.target)
+    is_redis = re.search("redis|valkey", declared.images[mount.service])
+    return bool((_REDIS_DIRECTORY if is_redis else _DATA_DIRECTORY).fullmatch(mount.target))

@@ -1,0 +1,947 @@
+"""Define and read `drill.yaml`: backup and restore steps, disasters and success criteria.
+
+A drill deploys the stacks, takes two backups, causes a disaster, and runs the restore. The format is public
+(`drill.schema.json`), so a field never changes its meaning.
+"""
+
+import re
+import shlex
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from enum import StrEnum
+from functools import reduce
+from ipaddress import IPv4Address, IPv4Network
+from operator import getitem
+from pathlib import Path
+from typing import Annotated, Any, ClassVar, Literal
+
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, WrapValidator, field_validator, model_validator
+
+from swarmdrill._internal.base.documents.validation import validate_yaml
+from swarmdrill._internal.base.documents.yaml_file import YamlFile, read_yaml
+from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.lab.machines.isolation import Destination
+from swarmdrill._internal.request import fields
+from swarmdrill._internal.request.accept_entries import validate_accept_entry
+from swarmdrill._internal.request.databases import ListedDatabase
+from swarmdrill._internal.request.disaster_names import describe_unknown_disaster, find_closest
+from swarmdrill._internal.request.faults import Faults
+from swarmdrill._internal.request.fields import MACHINE_NAME, with_pattern_description
+from swarmdrill._internal.request.redirects import Redirect
+from swarmdrill._internal.request.servers import S3Server, Servers, SftpServer
+from swarmdrill._internal.request.shares import ListedShare
+
+_KeyPath = tuple[str | int, ...]  # a place in the file, such as ("stacks", 0, "file")
+_Variables = dict[fields.VariableName, fields.Text]
+_StackName = Annotated[
+    str,
+    Field(pattern=r"^[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$"),
+    with_pattern_description("up to 63 letters and digits, with -, _ and dots only in between"),
+]
+_Attribute = Annotated[
+    str,
+    Field(pattern=r"^(engine\.labels\..+|node\.(id|ip|platform\.(os|arch)))$"),
+    with_pattern_description("engine.labels.NAME, node.id, node.ip, node.platform.os or node.platform.arch"),
+]
+_Package = Annotated[
+    str,
+    Field(pattern=r"^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$"),
+    with_pattern_description("the lowercase name of one Debian package, without a version, such as restic"),
+]
+_NodeName = Annotated[
+    str,
+    Field(pattern=f"^{MACHINE_NAME.pattern}$"),
+    with_pattern_description("a lab node such as manager1 or worker1; put your own name for it under its hostname key"),
+]
+_Registry = Annotated[
+    str, Field(pattern=r"^[A-Za-z0-9]\S*$"), with_pattern_description("a host such as registry.example.com")
+]
+_Header = Annotated[
+    str, Field(pattern=r"^[A-Za-z0-9_-]+$"), with_pattern_description("a header name of letters, digits, - and _")
+]
+_KeptPath = Annotated[
+    str,
+    Field(pattern="^(/.*[^/.]|[A-Za-z0-9$][A-Za-z0-9_.${}-]*$)"),
+    with_pattern_description("an absolute path below /, such as /srv/backup, or the name of a volume"),
+]
+_Name = Annotated[str, Field(min_length=1), AfterValidator(fields.to_one_line)]
+_User = Annotated[fields.Text, AfterValidator(fields.validate_user)]
+_IMAGE_NAME = re.compile(r"[a-z0-9][a-z0-9._:/-]*(:\w[\w.-]*)?(@sha256:[0-9a-f]{64})?")
+_ARCHIVE_SUFFIXES = (".tar", ".tgz", ".gz", ".bz2", ".xz", ".zst")
+
+
+class Disaster(StrEnum):
+    """The built-in disasters, which follow the second backup."""
+
+    STACK_REMOVED = "stack-removed"
+    SECRETS_REMOVED = "secrets-removed"
+    ONE_MANAGER_LOST = "one-manager-lost"
+    QUORUM_LOST = "quorum-lost"
+    ALL_MANAGERS_LOST = "all-managers-lost"
+    NEW_MACHINES = "new-machines"
+    BAD_UPDATE = "bad-update"
+    SWARM_LEFT = "swarm-left"
+    VOLUMES_LOST = "volumes-lost"
+    EVERYTHING_LOST = "everything-lost"
+    REGISTRY_LOST = "registry-lost"
+    WORKER_LOST = "worker-lost"
+    DATA_DAMAGED = "data-damaged"
+
+
+class CustomName(str):
+    """The name of a disaster that a drill defines with steps. Like a `Disaster`, it has a `value`."""
+
+    @property
+    def value(self) -> str:
+        return str(self)
+
+
+DisasterName = Disaster | CustomName
+# The `prepare` step that `init` writes. It creates nothing in the swarm, so the stacks can be checked without a lab.
+CREATE_REPOSITORY = "swarm-backup/backup.sh --init"
+_CUSTOM_NAME = "[a-z0-9][a-z0-9-]{0,39}"
+
+
+def _validate_custom_name(name: str) -> str:
+    if not re.fullmatch(_CUSTOM_NAME, name):
+        raise ValueError("expected up to 40 lowercase letters, digits and hyphens, such as table-dropped")
+    if name in list(Disaster) and name != Disaster.DATA_DAMAGED:  # earlier versions left that name to drills
+        raise ValueError(f"{name} is a built-in disaster; choose another name")
+    return name
+
+
+def is_node_address(text: str) -> bool:
+    try:
+        address = IPv4Address(text)
+    except ValueError:
+        return False
+    return not (address.is_loopback or address.is_unspecified or address.is_multicast or address.is_reserved)
+
+
+def _validate_node_address(text: str) -> str:
+    if not is_node_address(text):
+        raise ValueError("expected the IPv4 address at which other nodes reach this one, such as 192.0.2.11")
+    return text
+
+
+class _Section(BaseModel):
+    """An immutable section that rejects unknown keys."""
+
+    model_config = ConfigDict(strict=True, extra="forbid", frozen=True, use_attribute_docstrings=True)
+
+
+class NodeSection(_Section):
+    """A node's production identity, and its attributes for placement constraints."""
+
+    hostname: fields.Text | None = None
+    """The production host that this node represents in constraints. `verify --drill` gives the node this name."""
+    role: Literal["manager", "worker"] | None = None
+    """Confirms that host's [role in production](docs/stacks.md#roles), which is otherwise an assumption. It must match
+    the node's name."""
+    labels: dict[str, fields.Text] = {}
+    """Node labels."""
+    attributes: dict[_Attribute, fields.Text] = {}
+    """Values for constraints on `engine.labels.*`, `node.id`, `node.ip` and `node.platform.*`, emulated with node
+    labels."""
+    address: Annotated[fields.Text, AfterValidator(_validate_node_address)] | None = None
+    """The IPv4 address that this host advertises. Only `verify --drill` gives it to the node."""
+
+
+class External(_Section):
+    """The objects and paths that the stacks expect to exist. The lab creates a substitute for each entry."""
+
+    networks: list[fields.Text] = []
+    """Created as attachable overlays."""
+    volumes: list[fields.Text] = []
+    """Created empty on every node."""
+    secrets: list[fields.Text] = []
+    """Created with placeholder content."""
+    configs: list[fields.Text] = []
+    """Created with placeholder content."""
+    binds: list[fields.Text] = []
+    """Source paths of bind mounts; directories end in `/`. Relative paths are copied with their content."""
+    files: list[fields.Text] = []
+    """Secret, config and env files that get placeholder content if they are missing."""
+    variables: _Variables = {}
+    """Placeholders for Compose variables that are not exported."""
+
+
+class LabSection(_Section):
+    """The lab's machines. Command-line options take precedence."""
+
+    managers: int | None = None
+    """1, 3, 5 or 7. Normally 3."""
+    workers: int | None = None
+    """0 to 8. Normally 0."""
+    engine: fields.Text | None = None
+    """A Docker version from `swarmdrill engines`."""
+    provider: str | None = None
+    """A [provider](docs/labs.md#nodes-and-providers)."""
+    daemon_json: fields.Text | None = None
+    """Your [daemon.json](docs/stacks.md#use-your-daemonjson), for every node."""
+    autolock: bool = False
+    """Require the unlock key after each restart."""
+    address_pool: IPv4Network | None = Field(default=None, strict=False)
+    """The address pools for overlay networks, as with `docker swarm init --default-addr-pool`."""
+    data_path_port: int | None = Field(default=None, ge=1024, le=49151)
+    """The UDP port of overlay networks, as with `docker swarm init --data-path-port`."""
+    network: Literal["isolated", "open"] | None = None
+    """Whether the lab is [isolated](docs/isolation.md). Without this key it is open, with a warning."""
+    allow: list[str] = []
+    """What an isolated lab may reach: host names, IPv4 addresses or CIDR blocks, each with an optional `:PORT`."""
+    packages: list[_Package] = []
+    """Debian packages to install on every node."""
+    shares: list[ListedShare] = []
+    """[Shared storage](docs/shared-storage.md): paths, or [Share](docs/drill-yaml.md#share) entries."""
+    nodes: dict[_NodeName, NodeSection] = {}
+    """A [Node](docs/drill-yaml.md#node) for each name, such as `worker1`."""
+    registry: bool | None = None
+    """Pull the stacks' [images](docs/stacks.md#images), as with `--registry`."""
+    stand_in: bool = False
+    """Run [stand-ins](docs/stacks.md#stand-ins), as with `certify --stand-in`. `upgrade` always runs the real
+    images."""
+    publish_as_host: bool = False
+    """Publish all ports in host mode, for [hosts without IPVS](docs/labs.md#ipvs-and-kernel-modules)."""
+    even_managers: bool | None = None
+    """Allow an even number of managers."""
+    subnet: fields.Text | None = None
+    """The lab's network, a /24. Normally a free one is chosen."""
+    timeout_scale: float | None = Field(default=None, ge=0.1, le=100)
+    """The factor for every timeout, 0.1 to 100."""
+    engine_from: fields.Text | None = None
+    """The path of the engine's packages or static binaries, instead of `engine`. `upgrade` ignores it."""
+    base: fields.Text | None = None
+    """The Debian image from which the nodes are built. `upgrade` takes only `--base`."""
+
+    @field_validator("allow")
+    @classmethod
+    def _validate_allow_entries(cls, entries: list[str]) -> list[str]:
+        for each in entries:
+            Destination.parse(each)
+        return entries
+
+    @model_validator(mode="after")
+    def _allows_only_if_isolated(self) -> "LabSection":
+        if self.allow and not self.is_isolated:
+            raise ValueError("allow needs network: isolated")
+        return self
+
+    @model_validator(mode="after")
+    def _has_matching_roles(self) -> "LabSection":
+        for name, node in self.nodes.items():
+            if node.role and not name.startswith(node.role):
+                raise ValueError(f"{name} cannot be a {node.role}; move its entry to a node such as {node.role}1")
+        return self
+
+    @model_validator(mode="after")
+    def _names_one_engine(self) -> "LabSection":
+        if self.engine and self.engine_from:
+            raise ValueError("set engine or engine_from, not both")
+        return self
+
+    @property
+    def share_paths(self) -> list[str]:
+        """The shares that production's hosts mount themselves."""
+        return [each.path for each in self.shares if each.path]
+
+    @property
+    def is_isolated(self) -> bool:
+        return self.network == "isolated"
+
+    @property
+    def swarm_init_options(self) -> list[str]:
+        """The options that only `docker swarm init` accepts."""
+        options = {"--default-addr-pool": self.address_pool, "--data-path-port": self.data_path_port}
+        return [f"{option}={value}" for option, value in options.items() if value is not None]
+
+
+class ClientSection(_Section):
+    """The machine outside the swarm from which it is managed."""
+
+    packages: list[str] = []
+    """Extra Debian packages, such as `ansible-core`."""
+
+
+class StackFile(_Section):
+    """A compose file, and the stack's name."""
+
+    name: _StackName
+    """The stack's name."""
+    file: str
+    """Its Compose file."""
+    overrides: list[str] = []
+    """Further Compose files, merged in order."""
+
+
+class Login(_Section):
+    """A registry login. The file names the variable that holds the password, never the password."""
+
+    registry: _Registry
+    """The registry's hostname."""
+    username: str = Field(min_length=1)
+    """The user name."""
+    password_env: fields.VariableName
+    """The variable in your environment that holds the password. It appears in no report."""
+
+
+class Step(_Section):
+    """A shell command, run as root in /opt/procedure or in a service's task."""
+
+    run: str = Field(default="", min_length=1)
+    """A bash command, run as root in `/opt/procedure`. Required without `service`."""
+    on: fields.Where = fields.On.MANAGERS.value
+    """`managers`, `workers`, `all`, `leader`, `followers`, `any-follower`, `client`, or a node such as `manager1`. In
+    traffic, a role such as `leader` is looked up once, when the traffic starts."""
+    order: Literal["together", "one-by-one", "rolling"] = "together"
+    """`rolling` is `one-by-one` with a wait for all nodes to be ready in between."""
+    timeout: fields.Seconds = 300.0
+    """Time limit, at most one day."""
+    stdin: fields.Text = ""
+    """Standard input."""
+    allow_failure: bool = False
+    """Only warn. Otherwise a failure or timeout ends the phase on that node."""
+    name: _Name | None = None
+    """Shown in progress and reports instead of the command."""
+    service: str | None = None
+    """Run a backup or restore step [in this service](docs/certify.md#where-the-step-runs). Without `run`, start the
+    service and wait for its exit status. Not with `on`."""
+    tty: bool = False
+    """Give the command a [terminal](docs/certify.md#a-terminal), as `docker exec -it` needs."""
+    user: _User | None = None
+    """With `service`: the user that runs the command, such as `www-data` or `33:33`."""
+    stdin_file: fields.Text | None = Field(default=None, min_length=1)
+    """A file under `carry` to use as standard input. Not with `stdin`."""
+
+    @model_validator(mode="after")
+    def _validate_combination(self) -> "Step":
+        if self.service is not None and "on" in self.model_fields_set:
+            raise ValueError("set service or on, not both")
+        if not self.run and self.service is None:
+            raise ValueError("run is missing")
+        if not self.run and (self.stdin or self.tty or self.order != "together"):
+            raise ValueError("stdin, tty and order need run")
+        if not self.run and (self.user or self.stdin_file):
+            raise ValueError("user and stdin_file need run")
+        if self.user and self.service is None:
+            raise ValueError("user needs service; on a node, start the command with runuser")
+        if self.stdin and self.stdin_file:
+            raise ValueError("set stdin or stdin_file, not both")
+        return self
+
+
+class NodeStep(Step):
+    """A step before or after the upgrade of one node, whose name is in UPGRADE_NODE."""
+
+    on: fields.UpgradeWhere = fields.UpgradeTarget.NODE.value
+    """`node` (the one being upgraded), `other-manager`, or any target of a [step](docs/drill-yaml.md#step)."""
+    allow_failure: bool = False
+    """Ignore a failure. Otherwise a failure or timeout ends the rehearsal with NO-GO."""
+
+
+class UpgradeSection(_Section):
+    """The operator's own procedure for each node. Only `swarmdrill upgrade` uses it."""
+
+    before: list[NodeStep] = []
+    """Runs before the lab installs the packages on a node."""
+    reboot: bool = False
+    """Reboot the node after the installation, instead of restarting Docker."""
+    after: list[NodeStep] = []
+    """Runs after that restart or reboot."""
+
+    @property
+    def has_procedure(self) -> bool:
+        return bool(self.before or self.reboot or self.after)
+
+
+class Probe(_Section):
+    """A test that the application works: a request from outside, or a command in a service's container."""
+
+    http: fields.ProbeAddress | None = None
+    """A URL requested from outside; `{node}` is each node's address. HTTPS certificates are not verified. Set this,
+    `tcp` or `exec`."""
+    exec: str | None = None
+    """A command run in a container of `service`."""
+    service: str | None = None
+    """The service for `exec`."""
+    contains: fields.Text | None = None
+    """Text that the response must contain."""
+    equals: fields.Text | None = None
+    """The exact response, ignoring trailing newlines. Not with `contains`."""
+    tcp: fields.ProbeAddress | None = None
+    """An address that must accept a connection, such as `{node}:5432`."""
+    status: fields.Status = None
+    """The required HTTP status, or `baseline` for the one seen before the first backup, which is never a 5xx. By
+    default, any below 400."""
+    headers: dict[_Header, fields.Text] = {}
+    """Request headers. `Host` also sets the TLS server name."""
+
+    def __hash__(self) -> int:
+        return hash(self.name)
+
+    @model_validator(mode="after")
+    def _validate_combination(self) -> "Probe":
+        if sum(each is not None for each in (self.http, self.tcp, self.exec)) != 1:
+            raise ValueError("a probe needs exactly one of http, tcp and exec")
+        is_tcp_address = re.fullmatch(r"[^/]+:\d+", self.tcp or "") and fields.is_probe_url(f"http://{self.tcp}")
+        if self.tcp is not None and not is_tcp_address:
+            raise ValueError("tcp must be an address such as {node}:5432")
+        if self.tcp and (self.contains, self.equals) != (None, None):
+            raise ValueError("a tcp probe reads no content; remove contains and equals")
+        if self.http is None and (self.status or self.headers):
+            raise ValueError("status and headers need http")
+        if not all(value.isascii() and value.isprintable() for value in self.headers.values()):
+            raise ValueError("header values must be printable ASCII")
+        if (self.exec is None) != (self.service is None):
+            raise ValueError("exec and service must be set together")
+        if self.http is not None and not fields.is_probe_url(self.http):
+            raise ValueError("http must be a URL such as http://{node}:8080/")
+        if self.contains is not None and self.equals is not None:
+            raise ValueError("set contains or equals, not both")
+        return self
+
+    @property
+    def name(self) -> str:
+        host_headers = [f"({value})" for key, value in self.headers.items() if key.lower() == "host"]
+        return " ".join([self.url, *host_headers]) or f"{self.service}: {self.exec}"
+
+    @property
+    def url(self) -> str:
+        """The address that the client connects to; empty for a command."""
+        return f"tcp://{self.tcp}" if self.tcp else self.http or ""
+
+    def accepts_response(self, response: str) -> bool:
+        """Whether a response matches, ignoring a trailing newline."""
+        if self.equals is not None:
+            return response.rstrip("\n") == self.equals.rstrip("\n")
+        return self.contains is None or self.contains in response
+
+
+def _require_plain_words(command: str) -> None:
+    if not re.fullmatch(r"[\w@%+=:,./ -]+", command.strip()):
+        raise ValueError("with shell: false, a command can have no quotes, pipes, wildcards or other shell syntax")
+
+
+class DataStep(Step):
+    """A step that writes test data, on nodes or in a container."""
+
+    run: str = Field(min_length=1)
+    """The command. Reports omit it and its output."""
+    allow_failure: bool = False
+    """Continue after a failure. Otherwise the drill exits 2."""
+    service: str | None = None
+    """Run it with `sh` in one container of this service. Not with `on`."""
+    shell: bool = True
+    """`false` splits the command at its spaces, for an image without `sh`."""
+
+    @model_validator(mode="after")
+    def _can_run_without_shell(self) -> "DataStep":
+        if not self.shell:
+            _require_plain_words(self.run.replace("$BACKUP", "1"))
+        return self
+
+    @property
+    def container_command(self) -> str:
+        """The end of the `docker exec` line for the node's shell."""
+        return shlex.join(["sh", "-c", self.run]) if self.shell else self.run.strip()
+
+
+class TrafficStep(DataStep):
+    """One action of a user, which is repeated independently of the other steps."""
+
+    run: str = Field(min_length=1)
+    """One action of a user. It must succeed once before the first backup. Reports omit it and its output."""
+    order: Literal["together", "one-by-one", "rolling"] = "together"
+    """Only `together`: each machine repeats the step on its own."""
+    allow_failure: bool = False
+    """Only `false`: failures during an outage are expected anyway."""
+    service: str | None = None
+    """Run it with `sh` in one container of this service, on each node that has one. Not with `on`."""
+    timeout: fields.Seconds = 30.0
+    """Time limit for one run."""
+    pause: fields.Duration = 1.0
+    """The time from the end of one run to the start of the next."""
+
+    @model_validator(mode="after")
+    def _has_no_options_of_a_sequence(self) -> "TrafficStep":
+        if self.allow_failure:
+            raise ValueError("remove allow_failure; traffic may fail during an outage, but must work before the backup")
+        if self.order != "together":
+            raise ValueError("remove order; each machine repeats its traffic on its own")
+        return self
+
+
+class Query(_Section):
+    """A command in a service's container whose output must survive."""
+
+    service: str
+    """The service in whose containers it runs: in every task that has its own copy of the data."""
+    exec: str = Field(min_length=1)
+    """A `sh` command that prints the same for the same data."""
+    volume: fields.Text | None = None
+    """The volume or bind mount that holds that data, or its path in the container. Optional if the service has only
+    one."""
+    min: float | None = Field(default=None, allow_inf_nan=False)
+    """For a real backup: the least number that it may print. `certify` ignores it."""
+    max_age: fields.Duration | None = None
+    """For a real backup: the greatest age of the time that it prints, in ISO 8601 or epoch seconds. `certify` ignores
+    it."""
+    name: _Name | None = None
+    """Shown in reports instead of its position."""
+    shell: bool = True
+    """`false` splits the command at its spaces, for an image without `sh`."""
+
+    @model_validator(mode="after")
+    def _can_run_without_shell(self) -> "Query":
+        if not self.shell:
+            _require_plain_words(self.exec)
+        return self
+
+    @property
+    def container_command(self) -> str:
+        """The end of the `docker exec` line for the node's shell. It reads `exec` from stdin, to keep it private."""
+        return 'sh -c "$(cat)"' if self.shell else "$(cat)"
+
+    @model_validator(mode="after")
+    def _has_one_expectation(self) -> "Query":
+        if self.min is not None and self.max_age is not None:
+            raise ValueError("a query prints a number or a time; use one query for min and another for max_age")
+        return self
+
+
+class OneStepDisaster(DataStep):
+    """A disaster that one step causes."""
+
+    name: Annotated[str, AfterValidator(_validate_custom_name)] = "custom"
+
+    @property
+    def steps(self) -> list[DataStep]:
+        return [self]
+
+
+class CustomDisaster(_Section):
+    """A disaster that several steps cause."""
+
+    name: Annotated[str, AfterValidator(_validate_custom_name)] = "custom"
+    """The disaster's name, for `--disaster` and reports."""
+    steps: list[DataStep] = Field(min_length=1)
+    """Steps like those of [`seed`](docs/drill-yaml.md#seed). For one step, write its keys directly beside `name`."""
+
+
+class TargetedDisaster(_Section):
+    """A built-in disaster that destroys one machine, and that machine."""
+
+    name: Literal["one-manager-lost", "worker-lost"]
+    """The disaster. A drill can list each one once."""
+    on: str = Field(pattern=f"^{MACHINE_NAME.pattern}$")
+    """The machine that it destroys, as in `{name: one-manager-lost, on: manager1}`."""
+
+
+_ListedDisaster = Disaster | TargetedDisaster | OneStepDisaster | CustomDisaster
+_VICTIM_ROLES = {Disaster.ONE_MANAGER_LOST: "manager", Disaster.WORKER_LOST: "worker"}
+
+
+def _parse_targeted_disaster(entry: dict[str, object]) -> TargetedDisaster:
+    name, victim = Disaster(str(entry["name"])), entry.get("on")
+    role = _VICTIM_ROLES.get(name)
+    if role is None:
+        raise ValueError(f"write {name} without braces; only {' and '.join(_VICTIM_ROLES)} can name a machine")
+    if not (isinstance(victim, str) and MACHINE_NAME.fullmatch(victim) and victim.startswith(role)):
+        raise ValueError(f"{name} destroys one {role}; give its name in the lab, as in {{name: {name}, on: {role}1}}")
+    return TargetedDisaster.model_validate(entry)
+
+
+def _parse_disaster(value: object, _: object) -> _ListedDisaster:
+    """Validate only the form that was written, so that an error does not list the other forms."""
+    if isinstance(value, TargetedDisaster | OneStepDisaster | CustomDisaster):
+        return value
+    if isinstance(value, dict) and not {"run", "steps"} & value.keys():
+        if value.get("name") in list(Disaster):
+            return _parse_targeted_disaster(value)
+        if meant := find_closest(str(value.get("name")), list(_VICTIM_ROLES)):
+            raise ValueError(f"run is missing; or did you mean the built-in disaster {meant}?")
+    if isinstance(value, dict) and "steps" in value and ("run" in value or not value["steps"]):
+        raise ValueError("set either run, or steps with at least one step")
+    if isinstance(value, dict):
+        return CustomDisaster.model_validate(value) if "steps" in value else OneStepDisaster.model_validate(value)
+    if value not in list(Disaster):
+        raise ValueError(describe_unknown_disaster(str(value), list(Disaster)))
+    return Disaster(str(value))
+
+
+def _name_of(disaster: _ListedDisaster) -> DisasterName:
+    if isinstance(disaster, Disaster):
+        return disaster
+    return Disaster(disaster.name) if isinstance(disaster, TargetedDisaster) else CustomName(disaster.name)
+
+
+class Data(_Section):
+    """The data that must survive."""
+
+    volumes: list[fields.Text] = []
+    """Volumes whose files must survive, by Compose key, `STACK_KEY` or Docker's name. An anonymous one is
+    `SERVICE:/path`."""
+    binds: list[fields.Text] = []
+    """Source paths of bind mounts whose files must survive. The lab never puts their files back."""
+    databases: list[ListedDatabase] = []
+    """[Databases to write to and check](docs/databases.md): each a service's name, or a
+    [mapping](docs/drill-yaml.md#database)."""
+    queries: list[Query] = []
+    """Commands whose output must survive."""
+    seed: list[DataStep] = []
+    """Writes test data once, after the deployment."""
+    change: list[DataStep] = []
+    """Alters the data before each backup, and once more after the restore. `BACKUP` holds the backup's number."""
+    exclude: list[fields.Text] = []
+    """Volumes, bind mounts and images that need no backup."""
+    ignore: list[fields.FilePattern] = []
+    """Files and directories that are not compared, as patterns for a name or a path in the volume."""
+    traffic: list[TrafficStep] = []
+    """Steps that repeat from the seed until the disaster, as users would. They are tried again after the restore."""
+    accept_unproven: list[Annotated[fields.Text, AfterValidator(fields.to_one_line)]] = []
+    """The stores, databases, queries and traffic steps that may pass [without proof](docs/data.md#data-not-proven).
+    Lost data still fails."""
+
+    @property
+    def traffic_names(self) -> list[str]:
+        return [each.name or f"data.traffic.{number}" for number, each in enumerate(self.traffic)]
+
+    @property
+    def query_names(self) -> list[str]:
+        return [each.name or f"data.queries.{number}" for number, each in enumerate(self.queries)]
+
+    @model_validator(mode="after")
+    def _has_no_duplicates(self) -> "Data":
+        databases = [f"{each.service} {each.sqlite or ''}".strip() for each in self.databases]
+        for key, names in (("queries", self.query_names), ("databases", databases)):
+            if repeated := [name for name, number in Counter(names).items() if number > 1]:
+                raise ValueError(f"{key} has a duplicate entry: {repeated[0]}")
+        return self
+
+
+class JudgeSection(_Section):
+    """The rules of the comparison. With `ids: same`, objects must keep their ids. With `any`, only content counts."""
+
+    ids: Literal["same", "any"] = "same"
+    """`any` accepts recreated objects with the same content and new IDs."""
+    stable_for: fields.Duration | None = None
+    """The time that a task must stay up to count as stable. The default is 10 s after a restore or an upgrade, and 2 s
+    after a backup. You can only raise it: do so for services that take longer to crash, and for slow one-shot tasks."""
+    accept: list[Annotated[str, AfterValidator(validate_accept_entry)]] = []
+    """Fields that the procedure may change, such as `service/dump replicas`. A field is `replicas`, `labels`, or a path
+    as a finding prints it, such as `Mounts[0].Source` or `Env.SITE_URL`. The swarm's own fields belong to `cluster`."""
+
+
+class Targets(_Section):
+    """Limits on recovery time, data loss and outages. An omitted target is not checked."""
+
+    rto: fields.Duration | None = None
+    """Time from the first restore step until the probes stay healthy and the destroyed data is back."""
+    rpo: fields.Duration | None = None
+    """Age of the restored swarm state. It does not apply to volumes or databases."""
+    management_outage: fields.Duration | None = None
+    """Longest time without a leader or a quorum during a backup."""
+    service_outage: fields.Duration | None = None
+    """Longest period of degraded service, including outages, during a backup. Needs `probes`."""
+
+
+class Drill(_Section):
+    """The whole file."""
+
+    model_config = ConfigDict(
+        json_schema_extra={
+            "patternProperties": {"^x-": {}},
+            "oneOf": [
+                {"required": ["backup", "restore"]},
+                {"required": ["procedure"]},
+                {"required": ["upgrade"], "properties": dict.fromkeys(("backup", "restore", "procedure"), False)},
+            ],
+        }
+    )
+
+    version: Literal[1, 2]
+    """Write 2, which passes only if all listed data is proven to be back. [Version
+    1](UPGRADING.md#move-to-version-2-of-drillyaml) only warns of missing proof."""
+    name: _Name = "a procedure"
+    """Identifies the drill in certificates."""
+    stack: str | None = None
+    """A Compose file, deployed as the stack `app`. Set this or `stacks`."""
+    stacks: list[StackFile] = []
+    """Several named stacks."""
+    lab: LabSection = LabSection()
+    """The swarm to create. Command-line options take precedence."""
+    client: ClientSection = ClientSection()
+    """The machine outside the swarm that deploys the stacks."""
+    servers: Servers = Servers()
+    """A [registry and backup targets](docs/isolation.md#servers-in-the-lab) inside the lab."""
+    redirect: dict[str, Redirect] = {}
+    """A [Redirect](docs/drill-yaml.md#redirect) for each service that must write to the lab instead of its real
+    destination."""
+    images: list[str] = []  # names of images, or paths of archives (`docker save`), to load on the nodes
+    """[Images](docs/certify.md#helper-images) to load on the nodes: names of images on this host, or `docker save`
+    archives."""
+    logins: list[Login] = []
+    """Registry credentials, for `--registry`. The host pulls with them. In an open lab, the client also logs in after
+    `prepare`."""
+    carry: list[str] = []  # files and directories, such as scripts, to copy to /opt/procedure on the machines
+    """Files to copy to `/opt/procedure` on every node."""
+    variables: _Variables = {}
+    """Environment for steps and Compose interpolation."""
+    external: External = External()
+    """What the stacks [expect to exist](docs/stacks.md#what-init-derives)."""
+    provision: list[Step] = []
+    """Sets up machines: runs before `prepare`, and again on replacement machines."""
+    prepare: list[Step] = []  # steps that run once, before the stacks are deployed
+    """Runs once, before the stacks are deployed."""
+    procedure: str | None = None
+    """A [Python class](docs/drill-yaml.md#python-procedures) instead of `backup` and `restore`: `file.py:Class`, or the
+    name of an entry point."""
+    backup: list[Step] = []
+    """Your backup. Required without `procedure`, except by `upgrade`."""
+    # The paths and volumes that the backup writes to. Unless `strict` is set, the lab puts them back after a disaster.
+    keep: list[_KeptPath] = []
+    """Absolute paths and [volumes](docs/certify.md#a-volume-as-the-destination) that are saved after the backup and put
+    back before the restore."""
+    restore: list[Step] = []
+    """Your restore. Required without `procedure`, except by `upgrade`."""
+    disasters: list[Annotated[_ListedDisaster, WrapValidator(_parse_disaster)]] = Field(
+        [Disaster.STACK_REMOVED], min_length=1
+    )
+    """[Built-in disasters](docs/drill-yaml.md#disasters) or [your own](docs/drill-yaml.md#custom). Each runs in its own
+    lab."""
+    strict: bool = False
+    """Return nothing from a lost disk, as [`--strict`](docs/data.md#assumptions-and-strict-mode) does."""
+    probes: list[Probe] = []
+    """Checks that users are served."""
+    judge: JudgeSection = JudgeSection()
+    """How objects are compared."""
+    targets: Targets = Targets()
+    """Limits that fail the drill when exceeded."""
+    data: Data = Data()
+    """The [data](docs/data.md) that must survive."""
+    faults: Faults = []
+    """The [faults](docs/faults.md) to cause during a backup, or `all`."""
+    trials: int = Field(default=1, ge=1, le=1000)
+    """The number of trials per disaster. `--trials` takes precedence."""
+    rounds: int = Field(default=1, ge=1, le=10)
+    """How often a trial goes through backup, disaster and restore. Each further round [starts on the restored
+    swarm](docs/data.md#back-up-the-restored-swarm)."""
+    upgrade: UpgradeSection = UpgradeSection()
+    """[Your own procedure](docs/upgrade.md#rehearse-your-own-procedure) for each node. Only `swarmdrill upgrade` uses
+    it."""
+
+    _needs_backup: ClassVar = True
+
+    @model_validator(mode="before")
+    @classmethod
+    def _without_extensions(cls, data: object) -> object:
+        """Ignore top-level `x-` keys, which hold YAML anchors as they do in Compose."""
+        if isinstance(data, dict):
+            return {key: each for key, each in data.items() if not str(key).startswith("x-")}
+        return data
+
+    @field_validator("provision", "prepare")
+    @classmethod
+    def _runs_outside_services(cls, steps: list[Step]) -> list[Step]:
+        if any(step.service is not None for step in steps):
+            raise ValueError("these steps run before any service exists; move a step with service to data.seed")
+        return steps
+
+    @model_validator(mode="after")
+    def _has_stacks(self) -> "Drill":
+        if self.stack is not None and self.stacks:
+            raise ValueError("set stack or stacks, not both")
+        if self.stack is None and not self.stacks:
+            raise ValueError("no stack is named; add stack: compose.yaml")
+        if twice := [each for each in self.victims if self.disaster_names.count(each) > 1]:
+            raise ValueError(f"disasters lists {twice[0]} twice; to lose another machine, use a second drill file")
+        names_by_key = {"stacks": [each.name for each in self.stacks], "disasters": [*map(str, self.disaster_names)]}
+        for key, names in names_by_key.items():
+            if repeated := [each for each in names if names.count(each) > 1]:
+                raise ValueError(f"{key} has a duplicate entry: {repeated[0]}; give each its own name")
+        return self
+
+    @model_validator(mode="after")
+    def _has_a_procedure(self) -> "Drill":
+        if not self.has_backup and not self._needs_backup:
+            return self
+        if not self.has_backup and self.upgrade.has_procedure:
+            raise ValueError("backup is missing; without it, only `swarmdrill upgrade` can use this drill")
+        for name, steps in (("backup", self.backup), ("restore", self.restore)):
+            if self.procedure is None and not steps:
+                raise ValueError(f"{name} is missing")
+            if self.procedure is not None and steps:
+                raise ValueError(f"set procedure or {name}, not both")
+        return self
+
+    @model_validator(mode="after")
+    def _requires_probes_for_outage_target(self) -> "Drill":
+        if self.targets.service_outage is not None and not self.probes:
+            raise ValueError("the target service_outage needs probes")
+        return self
+
+    @model_validator(mode="after")
+    def _renames_machines_once(self) -> "Drill":
+        if self.rounds > 1 and Disaster.NEW_MACHINES in self.disasters:
+            raise ValueError("new-machines cannot be repeated; use all-managers-lost, or remove rounds")
+        return self
+
+    @model_validator(mode="after")
+    def _accepts_only_if_proof_is_required(self) -> "Drill":
+        if self.data.accept_unproven and not self.requires_proof:
+            raise ValueError("data.accept_unproven needs version: 2")
+        return self
+
+    @property
+    def has_backup(self) -> bool:
+        return bool(self.backup or self.restore) or self.procedure is not None
+
+    @property
+    def requires_proof(self) -> bool:
+        return self.version > 1
+
+    @property
+    def disaster_names(self) -> list[DisasterName]:
+        return [_name_of(each) for each in self.disasters]
+
+    @property
+    def victims(self) -> dict[DisasterName, str]:
+        """The machine to destroy, for each disaster that has a fixed one."""
+        victims: dict[DisasterName, str] = {}
+        for each in self.disasters:
+            if isinstance(each, TargetedDisaster):
+                victims[Disaster(each.name)] = each.on
+            elif each is Disaster.ONE_MANAGER_LOST and self.version > 1:
+                victims[each] = "manager1"  # scripts often rely on it
+        return victims
+
+    @property
+    def custom_disasters(self) -> dict[str, list[DataStep]]:
+        """The steps of each custom disaster, by name."""
+        return {each.name: each.steps for each in self.disasters if isinstance(each, OneStepDisaster | CustomDisaster)}
+
+    @property
+    def client_image_packages(self) -> list[str]:
+        """The packages to build into the client's image.
+
+        Servers need apt on the host anyway, so with them the client's packages are installed after its boot. That
+        takes seconds instead of an image build, and works on VMs too.
+        """
+        return [] if self.servers.endpoints else self.client.packages
+
+    @property
+    def has_setup_steps(self) -> bool:
+        """Whether `provision` or `prepare` steps may create what the stacks need."""
+        return any(step.run != CREATE_REPOSITORY for step in (*self.provision, *self.prepare))
+
+    @property
+    def all_stacks(self) -> tuple[StackFile, ...]:
+        """Every stack; a single one without a name is called `app`."""
+        return tuple(self.stacks) or (StackFile(name="app", file=str(self.stack)),)
+
+
+class UpgradeDrill(Drill):
+    """The file as `swarmdrill upgrade` reads it, which has a backup of its own."""
+
+    _needs_backup: ClassVar = False
+
+
+class LoadedDrill:
+    """A drill with its source file, so that errors can name a line."""
+
+    is_generated = False  # if so, the user has no drill file to edit
+
+    def __init__(self, file: YamlFile, spec: Drill, kept_volumes: Mapping[str, str] | None = None) -> None:
+        self.file, self.spec = file, spec
+        self.directory = file.path.parent
+        self.kept_volumes = kept_volumes or {}  # by the path that has replaced each under `keep`
+
+    @property
+    def image_names(self) -> list[str]:
+        """The entries of `images` that name an image. A file takes precedence."""
+        names = (each for each in self.spec.images if _IMAGE_NAME.fullmatch(each))
+        return [
+            each for each in names if not each.endswith(_ARCHIVE_SUFFIXES) and not self.resolve_path(each).is_file()
+        ]
+
+    @property
+    def image_archives(self) -> list[Path]:
+        names = self.image_names
+        return [self.resolve_path(each) for each in self.spec.images if each not in names]
+
+    def resolve_path(self, relative_path: str) -> Path:
+        return self.directory / relative_path
+
+    def require_files(self) -> None:
+        problems = []
+        for key_path, entry in self._referenced_files():
+            path = self.resolve_path(entry)
+            if not path.exists():
+                problems.append(self.file.error_at(key_path, message("there is no {file}", file=path)).message)
+        if problems:
+            raise UsageProblem(message("{lines:lines}", lines=problems))
+
+    def _referenced_files(self) -> Iterator[tuple[_KeyPath, str]]:
+        drill = self.spec
+        if drill.stack is not None:
+            yield ("stack",), drill.stack
+        for number, stack in enumerate(drill.stacks):
+            yield ("stacks", number, "file"), stack.file
+        for number, stack in enumerate(drill.stacks):
+            for index, override in enumerate(stack.overrides):
+                yield ("stacks", number, "overrides", index), override
+        for key, paths in (("images", drill.images), ("carry", drill.carry)):
+            for index, path in enumerate(paths):
+                if key == "carry" or path not in self.image_names:
+                    yield (key, index), path
+
+
+def read_drill(path: Path, *, check_files: bool = True, model: type[Drill] = Drill) -> LoadedDrill:
+    """Read a drill and check that the files it references exist. Raises UsageProblem with the file, line and column."""
+    file = read_yaml(path)
+    if not isinstance(file.data, dict):
+        raise file.error_at((), message("not a drill file: expected YAML keys, starting with `version: 2`"))
+    models = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server, Redirect)
+    drill = LoadedDrill(file, validate_yaml(file, model, models, _is_text_field, empty_fields=_find_empty_values(file)))
+    if check_files:
+        drill.require_files()
+    return drill
+
+
+# The models whose keys are suggested for a misspelt key.
+_SETUP_MODELS = (LabSection, NodeSection, External, ClientSection, StackFile, Login)
+_PROCEDURE_MODELS = (Step, Probe, Data, Query, JudgeSection, Targets, UpgradeSection)
+# The keys whose values keep their spelling: 2024.10 and 007 are numbers to YAML.
+_TEXT_KEYS = {"stdin", "contains", "equals", "engine", "daemon_json", "volume", "user", "stdin_file"}
+_TEXT_LISTS = {"volumes", "binds", "exclude", "ignore", "accept_unproven"}
+# An empty value at or below these keys drops no check, so it counts as omitted and only gets a warning.
+_SETUP_KEYS = {"lab", "stack", "procedure"}
+
+
+def _is_text_field(key_path: _KeyPath) -> bool:
+    if key_path[:1] == ("data",) and len(key_path) == 3 and key_path[1] in _TEXT_LISTS:  # such as data.volumes[0]
+        return True
+    if key_path[:1] == ("redirect",):
+        return key_path[2:3] in (("environment",), ("unset",))
+    if key_path[:2] == ("data", "databases"):
+        return key_path[3:] not in (("writer",), ("max_lag",), ("accept_copy",))
+    is_in_text_section = key_path[:1] in (("variables",), ("external",)) or "nodes" in key_path or "headers" in key_path
+    return is_in_text_section or (bool(key_path) and key_path[-1] in _TEXT_KEYS)
+
+
+def _find_empty_values(file: YamlFile) -> Iterator[_KeyPath]:
+    """Yield the key path of each missing value that would drop a check, and blank probe check (it always passes)."""
+    for key_path, text in file.texts.items():  # each value as it is spelled in the file
+        if str(key_path[0]).startswith("x-") or key_path[0] in _SETUP_KEYS:
+            continue
+        is_probe_check = key_path[0] == "probes" and key_path[2:] in (("contains",), ("exec",))  # probes[N].KEY
+        is_blank = not (text.strip() if key_path[-1] == "exec" else text)  # spaces are a valid `contains`
+        if (is_probe_check and is_blank) or (not text and _is_null(file.data, key_path)):
+            yield key_path
+
+
+def _is_null(data: Any, key_path: _KeyPath) -> bool:
+    try:
+        return reduce(getitem, key_path, data) is None
+    except (LookupError, TypeError):  # a key that is not text, which validation reports
+        return False

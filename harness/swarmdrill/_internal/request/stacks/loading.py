@@ -1,0 +1,45 @@
+"""Load a drill's stacks with their variables."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from swarmdrill._internal.base.documents.yaml_file import read_yaml
+from swarmdrill._internal.request.compose_file import ComposeFile, read_compose_yaml
+from swarmdrill._internal.request.drill_file import Drill, External, LoadedDrill, NodeSection, StackFile
+from swarmdrill._internal.request.stacks.redirection import redirect_services
+from swarmdrill._internal.request.stacks.resolved import ResolvedStack, resolve
+from swarmdrill._internal.request.variables import find_uses, interpolate
+
+
+def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, str]) -> ResolvedStack:
+    """Read and resolve a stack. Only the variables that it uses are taken from `environment`. Raises UsageProblem."""
+    sources = [read_compose_yaml(drill.resolve_path(entry.file))]
+    sources += [read_yaml(drill.resolve_path(each)) for each in entry.overrides]
+    placeholders = drill.spec.external.variables
+    exported = {use.name: environment[use.name] for use in find_uses(sources) if use.name in environment}
+    needed_placeholders = {name: value for name, value in placeholders.items() if not exported.get(name)}
+    # The drill's `variables` override the environment, and placeholders fill in what is unset or empty.
+    stack = resolve(sources, exported | needed_placeholders | drill.spec.variables)
+    redirect_services(drill.spec, entry.name, stack)
+    return stack
+
+
+def interpolated_externals(drill: Drill, stacks: Mapping[str, ComposeFile]) -> External:
+    return External(**_interpolated(drill.external.model_dump(), _variables_of(stacks)))
+
+
+def interpolated_nodes(drill: Drill, stacks: Mapping[str, ComposeFile]) -> dict[str, NodeSection]:
+    variables = _variables_of(stacks)
+    return {name: NodeSection(**_interpolated(each.model_dump(), variables)) for name, each in drill.lab.nodes.items()}
+
+
+def _variables_of(stacks: Mapping[str, ComposeFile]) -> dict[str, str]:
+    return {name: value for stack in stacks.values() for name, value in stack.variables.items()}
+
+
+def _interpolated(value: Any, variables: Mapping[str, str]) -> Any:
+    if isinstance(value, dict):
+        return {_interpolated(key, variables): _interpolated(each, variables) for key, each in value.items()}
+    if isinstance(value, list):
+        return [_interpolated(each, variables) for each in value]
+    return interpolate(value, variables) if value else value

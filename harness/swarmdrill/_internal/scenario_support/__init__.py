@@ -1,0 +1,1 @@
+"""Provide what only scenarios use: probes, planted faults, deliberately wrong steps and random sequences."""

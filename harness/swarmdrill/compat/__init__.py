@@ -1,1 +1,0 @@
-"""Keep the import paths and names of earlier releases working."""

@@ -1,0 +1,315 @@
+"""Advice is given only for a mistake that the evidence shows."""
+
+import gzip
+import re
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from nightly.databases.cases import RECORDINGS, cases
+from nightly.faults.cases import load_cases
+from product.checkout import ROOT
+from swarmdrill._internal.base.messages import quoted
+from swarmdrill._internal.execution.error_lines import find_error_lines
+from swarmdrill._internal.judge.coverage import find_unproven_data
+from swarmdrill._internal.judge.faults.properties import judge_faults
+from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.judge.recording import read_recordings
+from swarmdrill._internal.pipeline.advice.diagnosis import (
+    add_advice,
+    advise_on_errors,
+    choose_advice,
+    read_commands,
+)
+from swarmdrill._internal.pipeline.advice.faults import add_fault_advice
+from swarmdrill._internal.pipeline.advice.mistakes import MISTAKES, RECIPES, Evidence
+from swarmdrill._internal.pipeline.advice.shell_text import expand
+from swarmdrill._internal.pipeline.advice.volume_names import advise_on_volume_names
+from swarmdrill._internal.request.drill_file import read_drill
+
+PAGE = (ROOT / "docs" / "recipes.md").read_text(encoding="utf-8")
+ROWS = "missing rows of table orders"
+REFUSED = "database-unusable: password authentication failed"
+# By engine and mistake: the symptom, the flawed command, and the same command after the advice.
+IN_COMMANDS = {
+    "postgresql": {
+        "database-settings-lost": ("missing grant on database shop to clerk", "pg_restore -d shop", "pg_restore -C"),
+        "rows-hidden-by-policy": (ROWS, "pg_dump --enable-row-security", "pg_dump"),
+        "data-loaded-into-schema": ("duplicated rows", "pg_dump -a", "pg_dump && cp -a a b"),
+        "log-left-out": ("database-unusable", "pg_basebackup -X none", "pg_basebackup -X stream"),
+        "roles-not-dumped": ("missing role shop", "pg_dump shop", "pg_dump shop; pg_dumpall -g"),
+        "one-postgresql-database": ("missing database crm", "pg_dump shop; pg_dumpall -g", "pg_dumpall"),
+        "owners-left-out": ("missing owner of table orders", "pg_restore -O -d shop", "pg_restore -d shop"),
+        "postgresql-part": (ROWS, "pg_dump --schema-only", "pg_dump | gzip -n"),
+        "passwords-left-out": (REFUSED, "pg_dumpall --no-role-passwords", "pg_dump"),
+        "password-replaced": (REFUSED, "pg_dumpall", "pg_dump"),
+        "terminal-alters-dump": ("step-failed", "docker exec -t db pg_dump -Fc", "docker exec -i db pg_dump -Fc"),
+        "input-not-passed": (ROWS, "docker exec db psql < all.sql", "docker exec -i db psql < all.sql"),
+        "stack-not-deployed": ("objects-lost after stack-removed", "pg_dump", "pg_dump\ndocker stack deploy"),
+    },
+    "mysql": {
+        "triggers-not-visible": ("missing trigger t", "mysqldump -u backup", "mysqldump -u root"),
+        "routines-not-visible": ("missing routine r", "mysqldump -ubackup -R", 'mysqldump --user="root" -R'),
+        "table-options-skipped": ("changed table t", "mysqldump --skip-opt", "mysqldump --opt"),
+        "session-settings-skipped": ("changed rows", "mysqldump --skip-tz-utc", "mysqldump"),
+        "tables-not-replaced": ("outdated rows", "mysqldump --insert-ignore", "mysqldump"),
+        "backup-not-prepared": ("database-corrupt", "mariabackup", "mariabackup --prepare"),
+        "routines-not-dumped": ("missing routine shop.total", "mysqldump shop", "mysqldump -R shop"),
+        "events-not-dumped": ("missing event shop.tidy", "mariadb-dump shop", "mariadb-dump --events shop"),
+        "triggers-skipped": ("missing trigger shop.audit", "mysqldump --skip-triggers", "mysqldump"),
+        "mysql-part": (ROWS, "mysqldump --where=paid", "mysqldump --databases shop"),
+        "accounts-not-dumped": ("missing account clerk", "mysqldump shop", "mysqldump -A --flush-privileges"),
+        "privileges-not-flushed": (REFUSED, "mysqldump -A", "mysqldump -A\nmysql -e 'FLUSH PRIVILEGES'"),
+        "database-defaults-lost": ("changed database shop", "mysqldump", "mysqldump --add-drop-database"),
+        "narrow-character-set": ("changed rows", "--default-character-set=utf8", "--default-character-set=utf8mb4"),
+        "no-snapshot": ("database-inconsistent", "mysqldump", "mariabackup --prepare"),
+    },
+    "redis": {
+        "database-not-selected": ("missing rows of database db3", "redis-cli --pipe", "redis-cli --rdb a"),
+        "redis-accounts-not-saved": (
+            "missing account clerk",
+            "redis-cli --rdb a",
+            "redis-cli acl save; cp users.acl saved",
+        ),
+        "keys-exported": ("database-differs", "redis-cli --scan", "redis-cli --scan; redis-cli --rdb a"),
+        "log-copied-in-part": (ROWS, "cp *.aof saved", "cp -a appendonlydir saved"),
+        "snapshot-not-awaited": ("writes-lost", "redis-cli bgsave", "redis-cli save"),
+        "restored-under-server": ("lost while running", "cp a.rdb data", "redis-cli --pipe"),
+        "log-overrides-snapshot": ("no writes", "cp dump.rdb data", "cp dump.rdb data/appendonly.aof"),
+    },
+    "mongodb": {
+        "one-mongodb-database": ("missing database crm", "mongodump -d shop", "mongodump"),
+        "database-in-uri": ("missing database crm", "mongodump mongodb://db/shop", "mongodump mongodb://db/?a=b"),
+        "views-made-collections": ("database-differs", "mongodump --viewsAsCollections", "mongodump"),
+        "compressed-dump-not-read": ("no rows", "mongodump --gzip", "mongodump --gzip; mongorestore --gzip"),
+        "documents-not-replaced": ("changed rows", "mongorestore", "mongorestore --drop"),
+        "indexes-skipped": ("missing index by_n", "mongorestore --noIndexRestore", "mongorestore"),
+        "own-account-dropped": ("step-failed\nmissing index n", "mongorestore -u a --drop", "mongorestore --drop"),
+        "mongodb-accounts-not-dumped": ("missing account clerk", "mongodump --db=shop", "mongodump"),
+        "mongodb-part": (ROWS, "mongodump --collection=users", "mongodump"),
+        "exported-as-json": ("database-differs", "mongoexport", "mongodump"),
+    },
+    "sqlite": {
+        "sqlite-dump-incomplete": ("lowered index-agrees", "sqlite3 a .dump", "sqlite3 a .backup"),
+        "sqlite-part": ("database-differs", "sqlite3 a '.dump $tables'", "sqlite3 a .dump > b"),
+        "replaced-under-application": ("lost while running", "cp a b", "cp a b; sqlite3 c '.restore b'"),
+        "existing-files-kept": ("data-changed", "cp -an a b", "cp -a a b"),
+        "incremental-archives": ("data-stale", "tar -c -g state", "tar -c"),
+        "sqlite-file-copied": (ROWS, "cp app.db saved", "sqlite3 app.db '.backup saved'; cp saved app.db"),
+        "old-log-kept": ("no writes", "cp saved app.db", "rm app.db-wal; cp saved app.db"),
+    },
+}
+# By mistake: the engine, the symptom and the error.
+IN_ERRORS = {
+    "container-started-by-hand": ("", "procedure-changed-the-swarm: no longer manages", ""),
+    "program-not-run": ("", "step-failed: backup: exit status 126", ""),
+    "roles-loaded-late": ("postgresql", "missing owner of table t", 'ERROR: role "shop" does not exist'),
+    "older-client": ("", "step-failed", "pg_dump: error: aborting because of server version mismatch"),
+    "definer-missing": ("mysql", "step-failed", "ERROR 1449: The user specified as a definer does not exist"),
+    "packet-too-large": ("mysql", "step-failed", "ERROR 1153: Got a packet bigger than 'max_allowed_packet' bytes"),
+    "gtids-in-dump": ("mysql", "step-failed", "ERROR 3546: @@GLOBAL.GTID_PURGED cannot be changed"),
+    "dump-directory-not-read": ("mongodb", "database-differs", "don't know what to do with file, skipping..."),
+    "sqlite-not-empty": ("sqlite", "database-differs", "Parse error near line 3: table notes already exists"),
+    "sqlite-locked": ("sqlite", "step-failed", "Error: database is locked"),
+    "privilege-missing": ("", "step-failed", "ERROR: permission denied for table orders"),
+    "login-refused": ("redis", "writes-lost", "NOAUTH Authentication required."),
+    "database-not-created": ("mysql", "step-failed", "ERROR 1046: No database selected"),
+    "stops-at-own-role": ("postgresql", "step-failed", 'stopped at: ERROR:  role "postgres" already exists'),
+    "empty-search-path": ("postgresql", "changed view sales", 'ERROR: relation "orders" does not exist'),
+    "postgresql-not-empty": ("postgresql", "database-differs", 'ERROR: relation "orders" already exists'),
+    "database-in-use": ("postgresql", "step-failed", 'ERROR: database "shop" is being accessed by other users'),
+    "archive-given-to-psql": ("postgresql", "step-failed", "error: input file appears to be a text format dump"),
+    "server-not-ready": ("postgresql", "step-failed", "FATAL: the database system is starting up"),
+    "program-missing": ("", "step-failed", "bash: restic: command not found"),
+    "documents-in-the-way": ("mongodb", ROWS, "continuing through error: E11000 duplicate key"),
+    "left-read-only": ("mysql", "database-unusable: the database is read-only (error 1290)", ""),
+    "sqlite-owner": ("sqlite", "database-unusable: user 1000 cannot write to it", ""),
+}
+
+
+def shown_by(evidence):
+    return [each.id for each in MISTAKES if each.advise(evidence)]
+
+
+def test_every_mistake_has_a_case():
+    assert {each.id for each in MISTAKES} == set(IN_ERRORS).union(*IN_COMMANDS.values())
+
+
+@pytest.mark.parametrize(("engine", "name"), [(engine, name) for engine in IN_COMMANDS for name in IN_COMMANDS[engine]])
+def test_mistake_needs_both_its_command_and_its_symptom(engine, name):
+    symptom, flawed, fixed = IN_COMMANDS[engine][name]
+    evidence = Evidence(frozenset({engine}), symptom, commands=flawed)
+    assert shown_by(evidence) == [name]
+    assert shown_by(replace(evidence, commands=fixed)) == []
+    assert shown_by(replace(evidence, symptoms="target-missed")) == []
+
+
+@pytest.mark.parametrize("name", IN_ERRORS)
+def test_mistake_needs_its_error(name):
+    engine, symptom, error = IN_ERRORS[name]
+    assert shown_by(Evidence(frozenset({engine}), symptom, error)) == [name]
+    assert shown_by(Evidence(frozenset({engine}), symptom.partition(":")[0], "ERROR: something else")) == []
+
+
+def test_advice_names_the_option_and_the_recipe():
+    advice = choose_advice(Cause.DATABASE_DIFFERS, Evidence(frozenset({"mysql"}), ROWS, commands="mysqldump --no-data"))
+    assert advice.startswith("The procedure uses `mysqldump --no-data`. ")
+    assert advice.endswith("Recipe: docs/recipes.md#mysql-and-mariadb")
+
+
+def test_unknown_cause_gets_no_guess():
+    advice = choose_advice(Cause.DATABASE_DIFFERS, Evidence(frozenset({"postgresql"}), ROWS, commands="pg_dumpall"))
+    assert advice.startswith("The evidence does not show the cause.")
+    assert advice.endswith("Recipe: docs/recipes.md#postgresql")
+
+
+def test_every_recipe_is_on_the_page():
+    links = {f"docs/recipes.md#{title.lower().replace(' ', '-')}" for title in re.findall("(?m)^## (.*)", PAGE)}
+    script = (ROOT / "examples/recipes/service-data.sh").read_text(encoding="utf-8")
+    assert links >= {*RECIPES.values(), "docs/recipes.md#files", *re.findall("docs/recipes.md#[a-z-]+", script)}
+
+
+def test_harmless_errors_do_not_crowd_out_a_real_one():
+    output = "".join(f'ERROR:  role "user{number}" already exists\n' for number in range(9))
+    assert find_error_lines(f"{output}ERROR:  out of memory")[0] == "ERROR: out of memory"
+
+
+def test_commands_include_called_scripts_but_no_comments_or_seeds(tmp_path):
+    scripts = {"backup.sh": b". lib.sh # not pg_dumpall", "lib.sh": b"pg_dump \\\r\n -O\r\n#\xff", "seed.sh": b"psql"}
+    for name, content in scripts.items():
+        (tmp_path / name).write_bytes(content)
+    drill = SimpleNamespace(resolve_path=tmp_path.joinpath, spec=SimpleNamespace(carry=["."]))
+    runs = [SimpleNamespace(phase=each, step=SimpleNamespace(run=f"./{each}.sh")) for each in ("seed", "backup")]
+    assert read_commands(drill, runs).split() == ["./backup.sh", ".", "lib.sh", "pg_dump", "-O"]
+
+
+def test_exclusion_of_a_table_is_not_blamed():
+    evidence = Evidence(frozenset({"postgresql"}), ROWS, commands="pg_dump --exclude-table-data=visits -T log shop")
+    assert shown_by(evidence) == []
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        'options="--quick --where=paid"\nmysqldump $options shop',
+        'options=(\n --quick\n)\noptions+=("--where=paid")\nmysqldump "${options[@]}"',
+        'a=${FILTER:---where=paid}\nb="$a"\nprogram=mysqldump\n$program ${b}',
+        'dump() { docker exec db mysqldump "$@"; }\ndump --where=paid shop',
+        'dump() {\n  mysqldump "$@" | gzip\n}\nif true; then dump --where=paid; fi',
+    ],
+)
+def test_option_is_found_through_variables_and_functions(script):
+    evidence = Evidence(frozenset({"mysql"}), ROWS, commands=expand(script))
+    assert shown_by(evidence) == ["mysql-part"]
+    assert shown_by(replace(evidence, commands=expand(script.replace("mysqldump", "report") + "\nmysqldump"))) == []
+
+
+@pytest.mark.parametrize(
+    "service", [{"command": ["sh", "-c", "pg_dump -O -x"]}, {"environment": {"POSTGRES_EXTRA_OPTS": "-Z1 -O -x"}}]
+)
+def test_options_of_a_backup_service_are_named(service):
+    drill = SimpleNamespace(resolve_path=None, spec=SimpleNamespace(carry=[]))
+    commands = read_commands(drill, [], [{"services": {"backup": service}}])
+    evidence = Evidence(frozenset({"postgresql"}), "changed routine f() in EXECUTE for PUBLIC", commands=commands)
+    assert " -O -x`. " in choose_advice(Cause.DATABASE_DIFFERS, evidence)
+
+
+@pytest.mark.parametrize(
+    ("name", "said", "not_said"),
+    [
+        ("snapshot-under-running-redis", "Scale the service to 0", "BGSAVE"),
+        ("append-only-file-overrides-snapshot", "appendonly yes", "Scale the service to 0"),
+        ("own-sequence-reset", "uses sed", "does not show"),
+        ("five-engines-omissions", "Roles are only in", "BGSAVE"),
+        ("five-engines-mistakes", "No saved row is back", "does not show"),
+        ("busy-tables-tenth-lost", "does not show the cause", "--hex-blob"),
+        ("dump-doubles-rows", "The query must be sorted", "recipes.md"),
+        ("last-command-destroys-data", "a later command of the restore", "exclusion"),
+    ],
+)
+def test_advice_for_a_recorded_drill(tmp_path, name, said, not_said):
+    (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{name}.json.gz").read_bytes()))
+    drill_file = cases()[name].write(tmp_path / "case")
+    texts = [each.read_text(encoding="utf-8") for each in (drill_file, *drill_file.parent.glob("*.sh"))]
+    commands = expand(re.sub(r"\s#.*", "", "\n".join(texts)))
+    failures = recording.checkpoints[-1].assess().failures
+    advice = " ".join(each.advice for each in add_advice(failures, recording.checkpoints, [], commands, "volumes-lost"))
+    assert said in advice
+    assert not_said not in advice
+
+
+@pytest.mark.parametrize(
+    ("case", "other_volume", "is_blamed"),
+    [
+        ("volume-without-prefix", "media", True),
+        ("volume-without-prefix", "project_media", True),
+        ("volume-without-prefix", "app_media_backup", False),
+        ("volume-with-prefix", "media", False),
+    ],
+)
+def test_unmounted_namesake_of_a_lost_volume_is_named(case, other_volume, is_blamed):
+    (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case}.json.gz").read_bytes()))
+    last = recording.checkpoints[-1]
+    findings = [Reason(Cause.NOTHING_BACKED_UP, quoted("87 bytes")), *last.assess().failures]
+    advised = advise_on_volume_names(findings, last.baseline.data.stores, {"app_media", other_volume})
+    assert {f"created the volume {other_volume}," in each.advice for each in advised} == {is_blamed}
+    assert all(new.advice.endswith(old.advice) for old, new in zip(findings, advised, strict=True))
+
+
+@pytest.mark.parametrize(
+    ("name", "said"),
+    [
+        ("busy-tables-running", "Scale the application to 0"),
+        ("unread-files-strict", "before you restore its files"),
+        ("volume-at-unused-path", "Mount the volume at the path"),
+        ("empty-dump-behind-defaults", "Write test data"),
+    ],
+)
+def test_unproven_data_gets_the_advice_for_its_doubt(name, said):
+    (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{name}.json.gz").read_bytes()))
+    (advice,) = {each.advice for each in find_unproven_data(recording.checkpoints)}
+    assert said in advice
+
+
+@pytest.mark.parametrize(
+    ("name", "said", "fix"),
+    [
+        ("unchecked-dump", "A pipeline returns", "set -o pipefail"),
+        ("upload-without-trap", "has no trap", "trap start EXIT"),
+        ("lock-directory", "outlives a killed backup", "flock -n 9"),
+        ("unfinished-newest", "straight to its final name", "mv a.new a"),
+    ],
+)
+def test_advice_for_a_recorded_fault(name, said, fix):
+    case = load_cases()[name]
+    drill = read_drill(case.drill_file)
+    commands = read_commands(drill, [SimpleNamespace(phase="backup", step=each) for each in drill.spec.backup])
+    judgement = judge_faults(case.read_recording())
+
+    def advise(text):
+        return " ".join(each.advice for trial in add_fault_advice(judgement, text).trials for each in trial.violations)
+
+    assert said in advise(commands)
+    assert said not in advise(f"{commands}\n{fix}")
+
+
+def test_advice_on_a_private_error_quotes_nothing():
+    error = 'ERROR: role "private_name" does not exist'
+    result = SimpleNamespace(error_lines=[error], output_tail=error)
+    advice = advise_on_errors(SimpleNamespace(phase="restore", succeeded=False, result=result))
+    assert "pg_dumpall --globals-only" in advice
+    assert "private_name" not in advice
+
+
+@pytest.mark.parametrize(
+    ("command", "quoted"),
+    [
+        ("pg_restore -U a -n public -d shop", "pg_restore -n public"),
+        ("mysqldump -psecret --ignore-database=shop", "mysqldump --ignore-database=shop"),
+        ("mysqldump --where=secret -t shop", "mysqldump --where -t"),
+    ],
+)
+def test_advice_quotes_the_program_and_object_names_but_no_values(command, quoted):
+    evidence = Evidence(frozenset({"postgresql", "mysql"}), ROWS, commands=command)
+    assert choose_advice(Cause.DATABASE_DIFFERS, evidence).startswith(f"The procedure uses `{quoted}`. ")

@@ -1,0 +1,1 @@
+"""Write the manual's pages about claims from the stored runs."""
