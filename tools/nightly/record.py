@@ -16,6 +16,7 @@ from typing import Literal
 from pydantic import TypeAdapter
 
 from nightly import ROOT
+from swarmdrill._internal.base.directories import write_atomically
 
 RESULTS_FILE = ROOT / "docs" / "measured" / "slow-tests.json"
 # Everything but the files that the slow tests write.
@@ -39,9 +40,7 @@ def read_results(path: Path = RESULTS_FILE) -> dict[str, Result]:
 def write_results(results: Mapping[str, Result], path: Path) -> None:
     """Replace the file atomically. Each test has one line, so that branches merge."""
     lines = [f" {json.dumps(test)}: {json.dumps(asdict(results[test]))}" for test in sorted(results)]
-    temporary = path.with_suffix(".tmp")
-    temporary.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
-    temporary.replace(path)
+    write_atomically(path, "{\n" + ",\n".join(lines) + "\n}\n")
 
 
 def identify_code(checkout: Path) -> str:

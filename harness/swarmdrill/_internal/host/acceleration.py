@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from swarmdrill._internal.base import locations, programs
+from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.messages import from_record, message, quoted
 
 CACHE_FILE = "acceleration.json"
@@ -49,10 +50,8 @@ def detect_acceleration() -> Acceleration:
             return Acceleration(**cached)
     acceleration = probe_acceleration(kernel)
     if shutil.which(QEMU) is not None and cache_file.parent.is_dir():  # without QEMU nothing was tried
-        temporary = cache_file.with_suffix(f".{os.getpid()}")
         record = {"host": host_state, **vars(acceleration), "reason": quoted(acceleration.reason).record()}
-        temporary.write_text(json.dumps(record))
-        temporary.replace(cache_file)
+        write_atomically(cache_file, json.dumps(record))
     return acceleration
 
 

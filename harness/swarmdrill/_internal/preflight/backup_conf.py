@@ -3,13 +3,13 @@
 The file is a bash script, and must not run on this host. So only literal values are checked.
 """
 
-import codecs
 import re
 import shlex
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from swarmdrill._internal.base.documents.text_file import decode, find_byte_order_mark
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.request.fields import MACHINE_NAME
 from swarmdrill._internal.request.servers import Servers
@@ -46,7 +46,7 @@ class BackupConf:
         self.file = file
         self._content = content
         self._settings: dict[str, _Setting] = {}
-        text = content.decode("utf-8-sig", errors="replace").replace("\r", "")
+        text = decode(content, errors="replace").replace("\r", "")
         code = _QUOTED_OR_COMMENT.sub(r"\1", text)
         self.has_logic = bool(_ASSIGNMENT.sub("", code).replace(_LOADS_CREDENTIALS, "").strip())
         for match in _ASSIGNMENT.finditer(code):
@@ -63,7 +63,7 @@ class BackupConf:
     def find_errors(self) -> Iterator[Message]:
         """Yield what the scripts would refuse."""
         file = self.file
-        if self._content.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        if find_byte_order_mark(self._content):
             yield message("{file} starts with a byte order mark. Save it as UTF-8 without one.", file=file)
         if b"\r" in self._content:
             yield message("{file} has CRLF line endings, which break scripts on Linux. Convert them to LF.", file=file)

@@ -5,9 +5,10 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from swarmdrill._internal.base.documents.text_file import read_script_bytes
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.preflight.backup_conf import BackupConf
-from swarmdrill._internal.request.carried_scripts import read_carried_files
+from swarmdrill._internal.request.carried_scripts import list_carried_files
 from swarmdrill._internal.request.drill_file import LoadedDrill
 
 # Code that only the first released scripts have. They carry no version, and users edit and rename them.
@@ -57,7 +58,8 @@ def check_init_scripts(drill: LoadedDrill, shared_stores: Collection[str] = ()) 
     outdated: set[Path] = set()
     directories: set[Path] = set()
     contents: dict[Path, bytes] = {}
-    for file, content in read_carried_files(drill):
+    for file in list_carried_files(drill):
+        content = read_script_bytes(file)
         if is_outdated(content):
             outdated.add(file)
         if _LOADS_SETTINGS in content and b"RESTIC_PASSWORD_FILE" in content:

@@ -11,10 +11,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from swarmdrill._internal.base.documents.text_file import read_script
 from swarmdrill._internal.execution.provisioning import carried_path
 from swarmdrill._internal.execution.steps import PROCEDURE_DIRECTORY
 
-_MAX_SCRIPT_BYTES = 256 << 10
 _DATA_SUFFIXES = (".sql", ".html", ".md", ".txt", ".json", ".csv", ".log")
 _HERE = "@here@"  # stands for the directory of the script that is being read
 _COMMENT = re.compile(r"(?m)(^|[ \t])#.*")
@@ -82,14 +82,7 @@ def find_carried_file(name: str, carry: Iterable[str], project: Path) -> Path | 
 
 def _read_script(file: Path) -> str:
     """Return the start of a file's text; empty if it is data, binary or unreadable."""
-    if file.suffix.lower() in _DATA_SUFFIXES:
-        return ""
-    try:
-        with file.open("rb") as stream:
-            content = stream.read(_MAX_SCRIPT_BYTES)
-    except OSError:
-        return ""
-    return "" if b"\0" in content else content.decode("utf-8-sig", errors="replace")
+    return "" if file.suffix.lower() in _DATA_SUFFIXES else read_script(file)
 
 
 def _list_named_files(text: _Text, project: Path) -> Iterator[tuple[str, Path]]:

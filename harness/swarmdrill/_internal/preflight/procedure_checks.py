@@ -12,7 +12,7 @@ from pathlib import PurePosixPath
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.preflight.needed_files import find_uncarried_files
-from swarmdrill._internal.request.carried_scripts import read_carried_files
+from swarmdrill._internal.request.carried_scripts import read_carried_scripts
 from swarmdrill._internal.request.databases import DatabaseEntry
 from swarmdrill._internal.request.declared import DeclaredData, Mount
 from swarmdrill._internal.request.disaster_traits import DataImpact, Loss, LostMachines, traits_of
@@ -56,7 +56,7 @@ def warn_of_lost_backups(declared: DeclaredData) -> Iterator[Message]:
     drill = declared.drill.spec
     if drill.procedure or drill.keep or drill.servers.endpoints or declared.share_plan.shares or drill.lab.allow:
         return
-    scripts = [content.decode(errors="replace") for _, content in read_carried_files(declared.drill)]
+    scripts = read_carried_scripts(declared.drill)
     if any(map(_SENDS_FILES.search, [*(each.run for each in drill.backup), *scripts])):
         return
     fatal = [each for each in drill.disaster_names if all(_loses_output(each, step, declared) for step in drill.backup)]

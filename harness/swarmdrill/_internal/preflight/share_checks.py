@@ -10,7 +10,7 @@ from swarmdrill._internal.lab.machines.build import sources
 from swarmdrill._internal.lab.machines.daemon_json import DATA_ROOT_KEYS, DaemonConfig
 from swarmdrill._internal.lab.servers.shares import Share, has_common_directory
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.request.carried_scripts import read_carried_files
+from swarmdrill._internal.request.carried_scripts import read_carried_scripts
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData, list_mounts, why_bind_unsupported
 from swarmdrill._internal.request.stacks import binds, placement
@@ -45,7 +45,7 @@ def find_unused_shares(declared: DeclaredData) -> Iterator[Message]:
         paths = [*filter(None, (share.path, share.directory))]
         if entry.volume or drill.spec.procedure or any(_overlap(path, each) for path in paths for each in used):
             continue
-        scripts = (content.decode(errors="replace") for _, content in read_carried_files(drill))
+        scripts = read_carried_scripts(drill)
         texts = chain([str(drill.spec.model_dump(exclude={"lab"}, warnings=False))], scripts)
         if not any(re.search(rf"{re.escape(path)}(?![\w-])", text) for text in texts for path in paths):
             warning = message(

@@ -1,39 +1,41 @@
 """Warn of scripts under `carry`, which are copied to the lab's machines, that cannot run there as intended."""
 
-import codecs
-import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from swarmdrill._internal.base.documents.text_file import decode, find_byte_order_mark, read_script, read_script_bytes
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.request.drill_file import LoadedDrill
 
 # The text before a shell command: a line's start, an operator or a keyword, and then any VARIABLE=value assignments.
 _COMMAND_START = r"(?m)(?:^|[;&|(]|\b(?:sudo|exec|then|do) )\s*(?:\w+=\S* +)*"
 _SHELL = r"\b(?:ba|da|a|k|z)?sh\b"
-_BYTE_ORDER_MARKS = (codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-_MAX_SCRIPT_BYTES = 256 << 10
 
 
-def read_carried_files(drill: LoadedDrill) -> Iterator[tuple[Path, bytes]]:
-    """Yield each readable file under `carry`, with as much of its content as a script can be expected to have."""
+def list_carried_files(drill: LoadedDrill) -> Iterator[Path]:
+    """Yield each file under `carry`."""
     for path in map(drill.resolve_path, drill.spec.carry):
         for file in sorted(path.rglob("*")) if path.is_dir() else [path]:
-            if file.is_file() and os.access(file, os.R_OK):
-                with file.open("rb") as stream:
-                    yield file, stream.read(_MAX_SCRIPT_BYTES)
+            if file.is_file():
+                yield file
+
+
+def read_carried_scripts(drill: LoadedDrill) -> Iterator[str]:
+    """Yield the text of each file under `carry`; empty for a binary one."""
+    return map(read_script, list_carried_files(drill))
 
 
 def find_script_warnings(drill: LoadedDrill, commands: str) -> Iterator[Message]:
     """Warn of a byte order mark, CRLF, or no execute permission. `commands` has the text of all steps."""
-    for file, content in read_carried_files(drill):
-        first_line = content.removeprefix(codecs.BOM_UTF8).partition(b"\n")[0].decode(errors="replace")
+    for file in list_carried_files(drill):
+        content = read_script_bytes(file)
+        first_line = decode(content, errors="replace").partition("\n")[0]
         has_shebang = first_line.startswith("#!")
         is_shell = bool(re.search(_SHELL, first_line)) if has_shebang else _is_read_by_shell(file, commands)
         if not has_shebang and not is_shell:
             continue
-        if content.startswith(_BYTE_ORDER_MARKS):
+        if find_byte_order_mark(content):
             yield message(
                 "{file} starts with a byte order mark, which hides its #! line. Save it without one.", file=file
             )

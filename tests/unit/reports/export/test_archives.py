@@ -201,25 +201,22 @@ def test_planted_secret_is_redacted_in_every_file(tmp_path: Path, secret: str) -
 @pytest.mark.nightly
 @pytest.mark.session
 @pytest.mark.usefixtures("_temporary_state_dir")
-def test_kill_before_the_archive_is_linked_leaves_no_file(tmp_path: Path) -> None:
+def test_kill_before_the_archive_gets_its_name_leaves_no_archive(tmp_path: Path) -> None:
     write_events(tmp_path, "bad")
     write_run(recent_run(record(name="bad", status="failed")), tmp_path / "results")
-    # The program kills itself when the finished archive would get its name: its audit hook sees that link or rename.
+    # The program kills itself when the finished archive would get its name: its audit hook sees that rename.
     program = """
 import os, sys
 from swarmdrill._internal.cli.main import main
-sys.addaudithook(lambda act, args: act in ("os.link", "os.rename") and ".zip" in str(args) and os.kill(os.getpid(), 9))
+sys.addaudithook(lambda act, args: act == "os.rename" and ".zip" in str(args) and os.kill(os.getpid(), 9))
 main()
 """
     process = subprocess.run([sys.executable, "-c", program, "export", f"--reports-dir={tmp_path}"], check=False)
     assert process.returncode == -signal.SIGKILL
-    assert [*tmp_path.glob("export/*/*")] == []
+    assert [path.suffix for path in tmp_path.glob("export/*/*")] == [".tmp"]
 
 
-@pytest.mark.parametrize("flag", [os.O_TMPFILE, os.O_DIRECTORY], ids=["O_TMPFILE works", "O_TMPFILE fails"])
-def test_a_second_export_replaces_the_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, flag: int) -> None:
-    # Opening a directory for writing fails, so O_DIRECTORY imitates a file system without O_TMPFILE.
-    monkeypatch.setattr(os, "O_TMPFILE", flag)
+def test_a_second_export_replaces_the_first(tmp_path: Path) -> None:
     for reason in ("first reason", "second reason"):
         (archive,) = archives.export(recent_run(record(status="failed", reason=reason)), tmp_path, tmp_path / "out")
         assert reason in read_archive_files(archive)["index.html"]

@@ -13,6 +13,18 @@ from swarmdrill._internal.base.messages import message
 
 MAX_BYTES = 4 << 20
 MAX_DEPTH = 100
+_MAX_SCRIPT_BYTES = 256 << 10
+_ENCODING_BY_MARK = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
+
+
+def decode(content: bytes, errors: str = "strict") -> str:
+    """Decode a user's file: as its byte order mark says, and otherwise as UTF-8. The mark is removed."""
+    return content.decode(_ENCODING_BY_MARK.get(find_byte_order_mark(content), "utf-8"), errors)
+
+
+def find_byte_order_mark(content: bytes) -> bytes:
+    """Return the byte order mark at the start; empty if there is none."""
+    return next(filter(content.startswith, _ENCODING_BY_MARK), b"")
 
 
 def read_text(path: Path) -> str:
@@ -29,12 +41,33 @@ def read_text(path: Path) -> str:
     if len(content) > MAX_BYTES:
         raise UsageProblem(message("{file} exceeds the size limit of {limit} MiB", file=path, limit=MAX_BYTES >> 20))
     try:
-        text = content.decode("utf-16" if content[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8")
+        return _with_lf(decode(content))
     except UnicodeDecodeError as problem:
-        line = content.count(b"\n", 0, problem.start) + 1
+        line = problem.object.count(b"\n", 0, problem.start) + 1
         error = message("{file}:{line}: invalid text encoding; save the file as UTF-8", file=path, line=line)
         raise UsageProblem(error) from None
-    return text.removeprefix("\ufeff").replace("\r\n", "\n").replace("\r", "\n")
+
+
+def read_script_bytes(path: Path) -> bytes:
+    """Return as much of a file as a script can be expected to have; empty if it is unreadable."""
+    try:
+        with path.open("rb") as file:
+            return file.read(_MAX_SCRIPT_BYTES)
+    except OSError:
+        return b""
+
+
+def read_script(path: Path) -> str:
+    """Return a script's text for searching, with LF line endings; empty if the file is binary or unreadable.
+
+    A shell accepts invalid bytes, so they are replaced and are no error.
+    """
+    text = decode(read_script_bytes(path), errors="replace")
+    return "" if "\0" in text else _with_lf(text)
+
+
+def _with_lf(text: str) -> str:
+    return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
 def load_toml(path: Path) -> dict[str, Any]:

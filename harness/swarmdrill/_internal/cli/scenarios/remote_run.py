@@ -8,7 +8,6 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
-from threading import get_ident
 from types import ModuleType
 from typing import Any
 
@@ -16,6 +15,7 @@ import execnet
 import pytest
 
 from swarmdrill._internal.base import plugins
+from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
@@ -262,9 +262,7 @@ class RemoteWorkersPlugin:
 def _write_at_offset(target: Path, offset: int, content: bytes) -> None:
     target.parent.mkdir(parents=True, exist_ok=True)
     if offset == 0:  # replace the file atomically: every worker sends the scenario list, possibly while it is read
-        temporary = target.with_name(f".{target.name}.{get_ident()}")
-        temporary.write_bytes(content)
-        temporary.replace(target)
+        write_atomically(target, content)
     else:
         with target.open("r+b") as file:
             file.seek(offset)

@@ -10,6 +10,7 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
+from swarmdrill._internal.base.documents.text_file import decode
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.execution.provisioning import carried_path
@@ -134,7 +135,7 @@ def _command_for(script: Path) -> str:
     path = shlex.quote(f"./{carried_path(os.path.relpath(script))}")
     try:
         with script.open("rb") as file:
-            shebang = re.match(r"\ufeff?#!(.+)", file.readline(256).decode(errors="replace").strip())
+            shebang = re.match(r"#!(.+)", decode(file.read(256), errors="replace"))
     except OSError as error:
         raise UsageProblem(message("{name}: {why}", name=script, why=str(error.strerror))) from None
     if not shebang and (interpreter := _INTERPRETERS.get(script.suffix.lower())):

@@ -14,7 +14,7 @@ from pathlib import Path
 from pydantic import ValidationError
 
 from swarmdrill._internal.base import locations, locks
-from swarmdrill._internal.base.directories import remove_if_owned
+from swarmdrill._internal.base.directories import remove_if_owned, write_atomically
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.locks import LockPurpose
 from swarmdrill._internal.base.messages import Message, message
@@ -58,9 +58,7 @@ class Lab:
             text = file.read_text(encoding="utf-8")
             for name, port in ports.items():
                 text = re.sub(rf"(?m)^(Host {name}\n(?: .*\n)*? +Port )\d+$", rf"\g<1>{port}", text)
-            new_file = file.with_suffix(".new")  # other threads may be reading the file
-            new_file.write_text(text, encoding="utf-8")
-            new_file.replace(file)
+            write_atomically(file, text)  # other threads may be reading the file
 
     @property
     def private_key(self) -> Path:

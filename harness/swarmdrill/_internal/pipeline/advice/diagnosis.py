@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
 
+from swarmdrill._internal.base.documents.text_file import read_script
 from swarmdrill._internal.base.messages import Message, from_stored_text, message
 from swarmdrill._internal.execution.error_lines import is_harmless
 from swarmdrill._internal.execution.steps import StepRun
@@ -35,6 +36,7 @@ from swarmdrill._internal.pipeline.advice.mistakes import (
 from swarmdrill._internal.pipeline.advice.shell_text import expand
 from swarmdrill._internal.pipeline.advice.swarm import advise_on_engine_errors, advise_on_state
 from swarmdrill._internal.pipeline.advice.swarm_mistakes import SWARM_MISTAKES
+from swarmdrill._internal.request.carried_scripts import list_carried_files
 from swarmdrill._internal.request.databases import DatabaseEntry
 from swarmdrill._internal.request.drill_file import LoadedDrill
 from swarmdrill._internal.request.stacks.resolved import Model, section
@@ -53,7 +55,6 @@ _WITHOUT_LEAD = {
 }
 _MAX_MISTAKES = 3
 _MAX_LEADS = 2
-_MAX_SCRIPT_BYTES = 200_000
 _COMMENT = re.compile(r"(^|\s)#.*")
 _SERVICE_STOP = re.compile(r"scale\b.*=[\"']?[0$].*|.*--replicas[= ][\"']?[0$].*|service rm.*")
 _STACK_STOP = re.compile(r"stack (rm|down)|systemctl stop")
@@ -182,12 +183,10 @@ def join_sentences(advice: Sequence[Message]) -> Message | None:
 def read_commands(drill: LoadedDrill, runs: Sequence[StepRun], stacks: Iterable[Model] = ()) -> str:
     """Return the backup's and the restore's commands, with the carried scripts that they name, without comments."""
     texts = [*dict.fromkeys(run.step.run for run in runs if run.phase in ("backup", "restore"))]
-    carried = map(drill.resolve_path, drill.spec.carry)
-    unread = {file for path in carried for file in (path, *path.rglob("*")) if file.is_file()}
+    unread = set(list_carried_files(drill))
     while named := {file for file in unread if any(file.name in text for text in texts)}:
         unread -= named
-        scripts = (file for file in sorted(named) if file.stat().st_size <= _MAX_SCRIPT_BYTES)
-        texts += [file.read_text(encoding="utf-8-sig", errors="replace") for file in scripts]
+        texts += map(read_script, sorted(named))
     texts += [text for stack in stacks for text in _list_dump_settings(stack)]
     return expand(_COMMENT.sub("", "\n".join(texts)).replace("\\\n", " "))
 

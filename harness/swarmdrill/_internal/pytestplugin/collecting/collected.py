@@ -1,6 +1,5 @@
 """Pass the collected scenarios, through a file, to the xdist controller, which never collects tests itself."""
 
-import os
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -9,6 +8,7 @@ import pytest
 from pydantic import TypeAdapter
 from pydantic.dataclasses import dataclass
 
+from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.pytestplugin import items
@@ -55,10 +55,8 @@ def describe_item(item: pytest.Item, settings: Settings) -> CollectedScenario:
 
 def write(collection: Collection, path: Path) -> None:
     """Write the collection atomically, because several workers write the same file. Errors are ignored."""
-    temporary = path.with_suffix(f".{os.getpid()}")
     with suppress(OSError):
-        temporary.write_bytes(_COLLECTION_ADAPTER.dump_json(collection))
-        temporary.replace(path)
+        write_atomically(path, _COLLECTION_ADAPTER.dump_json(collection))
 
 
 def read(path: Path) -> Collection:

@@ -4,7 +4,6 @@ The results come from a stored run. The events come from the streams (`.jsonl` f
 """
 
 import json
-import os
 import re
 import zipfile
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -14,6 +13,7 @@ from io import BytesIO, StringIO
 from itertools import takewhile
 from pathlib import Path
 
+from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.events import Event
 from swarmdrill._internal.base.languages import localized
@@ -144,7 +144,7 @@ def _write_archive(
             contents["left-out.txt"] = f"{localized(omissions)}\n"
         packed = _zip(contents, folder=target.stem)
         if len(packed) <= max_bytes:
-            _write_atomically(packed, target)
+            write_atomically(target, packed)
             return Archive(target, record, omissions)  # the first, and so the most complete, contents that fit
     problem = message("{file} was not written: it exceeds {most} bytes even without logs", file=target, most=max_bytes)
     raise UsageProblem(problem)
@@ -181,23 +181,6 @@ def _zip(texts: Mapping[str, str], folder: str) -> bytes:
         for name, text in sorted(texts.items()):
             archive.writestr(f"{folder}/{name}", _encoded(text))
     return packed.getvalue()
-
-
-def _write_atomically(content: bytes, target: Path) -> None:
-    """Write a file that gets its name only when it is complete (open(2), O_TMPFILE)."""
-    try:
-        fd = os.open(target.parent, os.O_TMPFILE | os.O_WRONLY, 0o666)
-    except (AttributeError, OSError):  # O_TMPFILE needs Linux, and does not work on NFS
-        unfinished = target.with_suffix(".tmp")
-        unfinished.write_bytes(content)
-        unfinished.replace(target)
-        return
-    with os.fdopen(fd, "wb") as file:
-        file.write(content)
-        file.flush()
-        target.unlink(missing_ok=True)
-        # Before 3.13, Python follows the /proc link only if `src_dir_fd` is set. An absolute path ignores its value.
-        os.link(f"/proc/self/fd/{fd}", target, src_dir_fd=fd)
 
 
 def _archive_name(number: int, scenario: ScenarioKey) -> str:

@@ -16,6 +16,7 @@ from pydantic import Field, TypeAdapter, ValidationError
 from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base import locations
+from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.messages import Message, message
@@ -242,10 +243,8 @@ def write_run(stored: StoredRun, directory: Path) -> Path:
     """Write the redacted run to its own file in `directory` and return the path. Raises OSError."""
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{stored.run.id}.json"
-    # A concurrent reader of the directory sees the whole file or no file.
-    temporary = path.with_suffix(".tmp")
-    temporary.write_text(as_json(stored), encoding="utf-8")
-    return temporary.replace(path)
+    write_atomically(path, as_json(stored))
+    return path
 
 
 def read_run(path: Path) -> StoredRun:

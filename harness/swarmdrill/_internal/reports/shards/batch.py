@@ -14,6 +14,7 @@ from typing import Annotated, Literal, TypeVar
 from pydantic import Field, TypeAdapter, ValidationError
 from pydantic.dataclasses import dataclass
 
+from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, describe_validation_error, read_toml
@@ -123,14 +124,12 @@ def plan_batch(jobs: Sequence[BatchJob], shard: Shard, version: str, profile: tu
 
 
 def write(record: BatchRecord, reports: Path) -> None:
-    _write_atomically(reports / RECORD_FILE, _RECORD_ADAPTER.dump_json(record, indent=1))
+    _write_document(reports / RECORD_FILE, _RECORD_ADAPTER.dump_json(record, indent=1))
 
 
-def _write_atomically(path: Path, content: bytes) -> None:
+def _write_document(path: Path, content: bytes) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    temporary_file = path.with_name(f"{path.name}.tmp")
-    temporary_file.write_bytes(content + b"\n")
-    temporary_file.replace(path)
+    write_atomically(path, content + b"\n")
 
 
 def read(reports: Path) -> BatchRecord:
@@ -155,7 +154,7 @@ def record_expected_drills(record: BatchRecord, jobs: Iterable[str], reports: Pa
         only_in_profile = sorted(set(record.profile) - set(record.requests))  # required, but not on the command line
         drills = {job: drill_by_job.get(job, job) for job in (*jobs, *only_in_profile)}
         expected = _ExpectedDrills("swarmdrill.expected-drills/1", drills)
-        _write_atomically(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))
+        _write_document(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))
 
 
 def read_expected_drills(reports: Path) -> Mapping[str, str]:

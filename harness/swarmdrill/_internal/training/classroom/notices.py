@@ -3,7 +3,6 @@
 `swarmdrill class start` reports its progress as notices. Each seat (trainee's account) has a file with its latest one.
 """
 
-import os
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -15,6 +14,7 @@ from typing import Literal
 from pydantic import TypeAdapter, ValidationError
 
 from swarmdrill._internal.base import locations
+from swarmdrill._internal.base.directories import write_atomically
 
 POLL_SECONDS = 0.5
 NoticeKind = Literal["starting", "ready", "failed"]
@@ -37,9 +37,7 @@ def _notice_file(seat: str) -> Path:
 def post_notice(seat: str, kind: NoticeKind, delay_seconds: int = 0) -> None:
     """Replace the seat's notice atomically. Does nothing once the class has ended."""
     if locations.classroom_directory().is_dir():
-        temporary_file = _notice_file(seat).with_suffix(f".notice.{os.getpid()}")
-        temporary_file.write_bytes(_ADAPTER.dump_json(Notice(kind, time.time(), delay_seconds)))
-        temporary_file.replace(_notice_file(seat))
+        write_atomically(_notice_file(seat), _ADAPTER.dump_json(Notice(kind, time.time(), delay_seconds)))
 
 
 def read_notice(seat: str) -> Notice | None:

@@ -10,7 +10,7 @@ from pydantic import TypeAdapter, ValidationError
 from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base import locations
-from swarmdrill._internal.base.directories import ensure_owned_directory, hide_from_git
+from swarmdrill._internal.base.directories import ensure_owned_directory, hide_from_git, write_atomically
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, describe_validation_error
@@ -76,9 +76,7 @@ class ClassRoster:
         locations.state_directory().mkdir(parents=True, exist_ok=True)
         hide_from_git(locations.state_directory())
         ensure_owned_directory(locations.classroom_directory(), 0o700)
-        temporary_file = roster_file().with_suffix(".new")
-        temporary_file.write_bytes(_ADAPTER.dump_json(self, indent=2))
-        temporary_file.replace(roster_file())
+        write_atomically(roster_file(), _ADAPTER.dump_json(self, indent=2))
 
 
 _ADAPTER = TypeAdapter(ClassRoster)

@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 from swarmdrill._internal.preflight.checks import Preflight, find_unknown_step_nodes
-from swarmdrill._internal.request.carried_scripts import read_carried_files
+from swarmdrill._internal.request.carried_scripts import read_carried_scripts
 from swarmdrill._internal.request.compose_file import Adaptation, ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
@@ -134,8 +134,7 @@ def _plan_images(images: Mapping[str, str], sources: ImageSources) -> Adaptation
 
 
 def _read_scripts(drill: LoadedDrill) -> Iterator[str]:
-    carried = (content.decode(errors="replace") for _, content in read_carried_files(drill))
-    return chain((step.run for step in drill.spec.restore), carried)
+    return chain((step.run for step in drill.spec.restore), read_carried_scripts(drill))
 
 
 def warn_of_missing_swarm(drill: LoadedDrill) -> Iterator[Message]:
