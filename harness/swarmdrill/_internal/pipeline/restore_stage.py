@@ -6,6 +6,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 
+from swarmdrill._internal.backup.raft.elections import StartPosition
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.phases import Stage
@@ -13,11 +14,13 @@ from swarmdrill._internal.data.databases.interference import require_steps_unaff
 from swarmdrill._internal.execution.network_mounts import require_mounts_supported
 from swarmdrill._internal.execution.roles import MachineRoles, wait_for_leader
 from swarmdrill._internal.execution.steps import show_failures
+from swarmdrill._internal.judge.data_model import DataBaseline
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.state import ClusterState
 from swarmdrill._internal.judge.takeover import describe_takeover
 from swarmdrill._internal.judge.volatile import IgnoredField
+from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe.observer import read_node_ids
 from swarmdrill._internal.observe.raft_logs import read_raft_log
 from swarmdrill._internal.pipeline import backup_checks
@@ -113,12 +116,11 @@ def run_restore(
             journal.findings += backup_checks.check_steps(step_runs)
         # 3. Check how the managers were started.
         log_positions = raft_starts.first_positions_with_log()  # by manager, at its first start with a Raft log
-        journal.findings += backup_checks.check_log_positions(log_positions)
+        journal.findings += check_manager_starts(
+            cluster, log_positions, times.began, managers_run_newer_state=managers_run_newer_state
+        )
         observer = create_observer(deployment, times.began)
-        if managers_run_newer_state:  # also check their restarts: the order, and that each had an older Raft log
-            managers = [each.name for each in cluster.managers]
-            activity = backup_checks.read_engine_activity(cluster)
-            journal.findings += backup_checks.check_restart_order(activity, managers, times.began)
+        if managers_run_newer_state:  # also check that each restarted on an older Raft log
             observer.read_unrestored_managers = partial(
                 raft_starts.unrestored_managers, restore_point.newest_log_position
             )
@@ -152,13 +154,31 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
         context.step_runner.add_remark(unsettled_note)
     expected_data = context.data_tracker.before_restore(context.roles)
     context.step_runner.remarks += context.data_tracker.notes
-    if any(expected_data.destroyed_copies(store) for store in expected_data.stores):  # a store: a volume or bind mount
-        # A probe that fails while the data is gone depends on that data, so it can show that the data is back.
-        failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
-        expected_data = replace(expected_data, probes=failing)
+    expected_data = add_content_probes(deployment, expected_data)
     same_ids = context.requires_same_ids  # the restored objects must keep their ids
     target = build_restore_baseline(restore_point, deployment.baseline, context.roles, same_ids=same_ids)
     return replace(target, data=expected_data, pinned_subnets=tuple(_list_pinned_subnets(context.request.stacks)))
+
+
+def add_content_probes(deployment: Deployment, expected: DataBaseline) -> DataBaseline:
+    """Add the probes that can show that the data is back: those that fail now, while it is gone."""
+    if not any(expected.destroyed_copies(store) for store in expected.stores):
+        return expected
+    context = deployment.context
+    failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
+    return replace(expected, probes=failing)
+
+
+def check_manager_starts(
+    cluster: Cluster, positions: Mapping[str, StartPosition], restore_began: float, *, managers_run_newer_state: bool
+) -> list[Reason]:
+    """Check the Raft `positions` at which a restore started the managers, and the order in which it started them."""
+    findings = list(backup_checks.check_log_positions(positions))
+    if managers_run_newer_state:
+        managers = [manager.name for manager in cluster.managers]
+        activity = backup_checks.read_engine_activity(cluster)
+        findings += backup_checks.check_restart_order(activity, managers, restore_began)
+    return findings
 
 
 def _list_pinned_subnets(stacks: Mapping[str, ComposeFile]) -> Iterator[str]:

@@ -10,13 +10,15 @@ from itertools import count
 import pytest
 
 from fakes.simulator.commands.faults import DESTINATION, BackupShell
-from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, simulated_project
+from fakes.simulator.commands.probes import HttpProbes
+from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
 from fakes.simulator.commands.servers import use_server
 from fakes.simulator.commands.volumes import VolumeFiles
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import File, ShellError
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.orchestrator import SERVICE
+from swarmdrill._internal.judge.faults.observation import read_fault_recordings
 
 END = " -- end of dump"
 with_worker = pytest.mark.parametrize("workers", [1])
@@ -599,3 +601,57 @@ def test_a_step_that_fails_on_the_database_writers_table_is_a_usage_error(drill,
         raise ShellError("ERROR: permission denied for table a_swarmdrill_writes")
 
     assert drill.run("destination-full", **{phase: fail_on_writer}) == [2]
+
+
+STATE = "/var/lib/docker/swarm"
+STOP, START = "systemctl stop docker.socket docker", "systemctl start docker"
+SAVE_STATE = f"rm -rf /root/state && cp -a {STATE} /root/state"
+LOAD_STATE = f"rm -rf {STATE} && cp -a /root/state {STATE}"
+
+
+def all_together(command):
+    return [{"run": STOP}, {"run": command}, {"run": START}]
+
+
+def in_turn(command):
+    return [{"run": f"{STOP}\n{command}\n{START}", "order": "rolling"}]
+
+
+def with_a_write_between(command):
+    write = {"run": "docker service update --label-add backed-up=yes app_web", "on": "leader"}
+    wait = {"run": "true", "order": "rolling"}
+    return [*all_together(command), wait, write, {"run": f"{STOP}\n{command}\n{START}", "on": "manager3"}]
+
+
+@pytest.mark.parametrize(
+    ("backup_steps", "restore_steps", "warnings"),
+    [
+        pytest.param(all_together(SAVE_STATE), all_together(LOAD_STATE), [], id="all stopped"),
+        pytest.param(all_together(SAVE_STATE), in_turn(LOAD_STATE), ["newer-state-still-ran"], id="rolling restore"),
+        pytest.param(
+            with_a_write_between(SAVE_STATE), all_together(LOAD_STATE), ["copies-of-different-moments"], id="late copy"
+        ),
+    ],
+)
+def test_restore_is_checked_for_how_it_starts_the_managers(fake_time, tmp_path, backup_steps, restore_steps, warnings):
+    with simulated_project(fake_time, tmp_path, managers=3) as project:
+        project.write_stack({"web": WEB})
+        project.write_drill({"disasters": ["stack-removed"], "backup": backup_steps, "restore": restore_steps})
+        project.run("certify", "--fault=service-down")
+        report = project.read_report("certificate.json")["faults"]
+    assert [warning["id"] for warning in report["warnings"]] == warnings
+
+
+@pytest.mark.parametrize(("seconds_without_data", "services"), [(600, ["app_web"]), (0, [])])
+def test_content_probe_counts_as_evidence_only_if_it_fails_without_the_data(drill, seconds_without_data, services):
+    probes = HttpProbes(drill.project.world)
+    drill.services["web"] = WEB
+    drill.project.when("copy the backup back to the nodes", lambda: probes.fail_for(seconds_without_data))
+
+    def restore_and_serve(shell):
+        restore(shell)
+        probes.fail_for(0)
+
+    assert drill.run("destination-down", restore=restore_and_serve, probes=[WEB_PROBE | {"contains": "alice"}]) == [0]
+    (recording,) = read_fault_recordings(json.dumps(drill.project.read_report("observations.json")).encode())
+    assert list(recording.final_restore.contents["attempt"].baseline.data.probes.values()) == services

@@ -13,6 +13,7 @@ from pydantic import TypeAdapter
 
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.judge.faults.names import Fault
+from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
 
 # A version of the data that a restore is compared with. "attempt" is the data at the start of the backup under test,
@@ -49,6 +50,7 @@ class RestoreObservation:
     stopped: tuple[Text, ...] = ()  # the engines and services that it was seen to stop; only a live swarm is watched
     doubts: tuple[Text, ...] = ()  # the lab failures that could explain a bad result
     destroyed: tuple[Text, ...] = ()  # the live stores that lost files; read only if there are no `contents`
+    start_warnings: Mapping[Cause, Text] = field(default_factory=dict)  # about how it started the managers
 
 
 @dataclass(frozen=True)

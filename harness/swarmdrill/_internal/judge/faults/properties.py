@@ -10,7 +10,7 @@ The `*_GENERATIONS` list the versions of the data that a restore may yield: the 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from swarmdrill._internal.base.messages import Message, join_messages, message, quoted
+from swarmdrill._internal.base.messages import Message, from_stored_text, join_messages, message, quoted
 from swarmdrill._internal.judge.causes import ReasonGroup, arrange_findings
 from swarmdrill._internal.judge.checks import Assessment
 from swarmdrill._internal.judge.consequences import DATA_LOSSES
@@ -314,7 +314,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
         rejected = list_unproven_stores(checkpoints, strict_only=True)
         doubts += (MissingProof(str(each.store), each.why).describe() for each in rejected)
     not_exercised = tuple(_list_unexercised_data(final_data))
-    warnings = tuple(find_data_warnings(checkpoints))
+    warnings = (*find_data_warnings(checkpoints), *_list_start_warnings(recording))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven, warnings)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())
     if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):  # RESTORES is a pass
@@ -347,6 +347,18 @@ def _check_faultless_restore(restore: RestoreObservation | None) -> PropertyResu
         Cause.NEXT_BACKUP_FAILED,
         lambda why: message("The backup that was made after the faults does not restore: {why}", why=why),
     )
+
+
+def _list_start_warnings(recording: FaultRecording) -> list[Reason]:
+    """Return the first warning of each kind about how a restore started the managers, and name any fault before it."""
+    text_by_cause: dict[Cause, Message] = {}
+    for restore in filter(None, (recording.final_restore, recording.first_restore)):
+        for cause, text in restore.start_warnings.items():
+            text_by_cause.setdefault(cause, from_stored_text(text))
+    for trial in recording.trials:
+        for cause, text in trial.restore.start_warnings.items() if trial.restore else ():
+            text_by_cause.setdefault(cause, message("{name}: {why}", name=trial.fault.value, why=text))
+    return [Reason(cause, text) for cause, text in text_by_cause.items()]
 
 
 def _list_unexercised_data(restored: Checkpoint | None) -> Iterator[str]:

@@ -98,7 +98,7 @@ class FaultReport:
     never_ran: Sequence[RedactedText] = ()
     """The services that did not work even before the first backup."""
     warnings: Sequence[FaultFinding] = ()
-    """The warnings about the data of the final restore."""
+    """The warnings about the data of the final restore, and about how the restores started the managers."""
     lost_machines: Sequence[str] = ()
     """The machines that the disaster destroyed."""
 

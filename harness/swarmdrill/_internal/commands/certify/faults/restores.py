@@ -42,7 +42,8 @@ from swarmdrill._internal.pipeline.control.lab_copy import take_lab_copy
 from swarmdrill._internal.pipeline.control.request import ControlRequest, with_control
 from swarmdrill._internal.pipeline.disasters import DisasterTarget, cause_disaster
 from swarmdrill._internal.pipeline.next_start import add_next_start
-from swarmdrill._internal.pipeline.restore_stage import build_restore_baseline
+from swarmdrill._internal.pipeline.raft_starts import RaftStarts
+from swarmdrill._internal.pipeline.restore_stage import add_content_probes, build_restore_baseline, check_manager_starts
 from swarmdrill._internal.pipeline.restore_supplies import prepare_machines_for_restore
 from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 from swarmdrill._internal.pipeline.watched_restore import WatchedRestore, watched_restore
@@ -123,11 +124,19 @@ class RestoreRunner:
         wait_until_settled(context.cluster, self._deployment.baseline)
         expected = self._build_expectations(generations, damaged_tracker)
         first_step_index = len(context.step_runner.runs)
+        raft_starts = RaftStarts.from_current_logs(context.cluster)
         started_at = time.time()
         with self._watching_data(expected) as watched:
             steps = self._run_restore_steps(watched)
+            start_findings = check_manager_starts(
+                context.cluster,
+                raft_starts.first_positions_with_log(),
+                started_at,
+                managers_run_newer_state=traits_of(self._disaster).leaves_newer_state,
+            )
             self._operator.restart_stopped_services(stopped_services)  # those that Swarm may not restart by itself
             restore = self._observe_restored_swarm(steps, started_at, expected, accepted)
+        restore = replace(restore, start_warnings={finding.cause: finding.text for finding in start_findings})
         if checks_next_start and not runs.assess_restore(restore, accepted).problems:
             *_, matched = restore.contents  # the comparisons end with the generation that came back
             restarted = add_next_start(
@@ -204,7 +213,8 @@ class RestoreRunner:
                 tracker = damaged_tracker.fork(expected_from=contents.data)  # knows the damage, expects this data
                 same_ids = context.requires_same_ids  # whether restored objects must keep their ids
                 baseline = build_restore_baseline(point, self._deployment.baseline, context.roles, same_ids=same_ids)
-                baseline = replace(baseline, data=tracker.before_restore(context.roles))
+                data = add_content_probes(self._deployment, tracker.before_restore(context.roles))
+                baseline = replace(baseline, data=data)
                 by_point_id[id(point)] = _Expectation(baseline, tracker)
         return {name: by_point_id[id(contents.restore_point)] for name, contents in generations.items()}
 
