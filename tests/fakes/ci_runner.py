@@ -57,8 +57,8 @@ stack) exec "$REAL_DOCKER" "$@" ;;
 esac
 """
 _PIP = 'for package; do :; done; echo "$package" > "$HOME/package"'
-# Each step of swarmdrill._internal.cli.ci_job prints the file that has its name.
-_JOB_STEPS = '[ "$2" = -c ] || { shift 3; echo "$*" >> "$HOME/steps"; cat "$HOME/$1" 2> /dev/null || true; }'
+# Each step of swarmdrill.ci_job prints the file that has its name.
+_JOB_STEPS = 'shift 3; echo "$*" >> "$HOME/steps"; cat "$HOME/$1" 2> /dev/null || true'
 # A swarmdrill that records its arguments, variables and key, and exits with the number in FINDS.
 _SWARMDRILL = """
 case $1 in

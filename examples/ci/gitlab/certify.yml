@@ -120,34 +120,31 @@ swarmdrill certify:
         [[ -e $_private/key ]] || swarmdrill keygen "$_private/key" > /dev/null || exit 3
         [[ $_command == verify && ! $_words =~ \ --drill[=\ ] ]] || _arguments=(--key="$_private/key" "${_arguments[@]}")
 
-        job_step() { "$place/bin/python" -P -m swarmdrill._internal.cli.ci_job "$@"; }
-        # An older swarmdrill in PACKAGE has no such steps.
-        if "$place/bin/python" -P -c 'import swarmdrill._internal.cli.ci_job' 2> /dev/null; then
-          job_step restore-cache .swarmdrill-cache || exit 3
-          trap 'job_step save-cache .swarmdrill-cache > /dev/null || true; rm -rf "$_private"' EXIT
-          for _archive in ${IMAGE_ARCHIVES:-}; do
-            docker load --quiet --input="$_archive" || exit 2
-          done > "$_private/loaded"
-          sed -Ei 's,^Loaded image: (docker\.io/(library/)?)?,,' "$_private/loaded"
-          [[ -z ${DOCKER_AUTH_CONFIG:-} ]] || printf '%s\n' "$DOCKER_AUTH_CONFIG" > "$_private/config.json"
-          if [[ -n ${CI_REGISTRY:-} && -n ${CI_REGISTRY_PASSWORD:-} ]]; then
-            docker --config="$_private" login --username="$CI_REGISTRY_USER" --password-stdin "$CI_REGISTRY" <<< "$CI_REGISTRY_PASSWORD" || true
-          fi
-          job_step prepare "$_command" "${_arguments[@]}" > "$_private/images" || exit 3
-          export SWARMDRILL_JOB_IMAGES=
-          while read -r _image; do
-            # The engine may outlive the job, so it can still have an earlier job's image under the same tag.
-            if grep -qxF -- "$_image" "$_private/loaded" || { [[ $_image == *@* ]] && docker image inspect -- "$_image" &> /dev/null; }; then
-              echo "$_image needs no pull."
-            elif ! docker --config="$_private" pull --quiet -- "$_image"; then
-              # This is no error yet: the drill's own steps or logins may provide the image.
-              ! docker image inspect -- "$_image" &> /dev/null || docker rmi --force -- "$_image" > /dev/null || exit 3
-              continue
-            fi
-            [[ $_image != *@* ]] || job_step tag-pinned-image "$_image" "$_image" || exit 3
-            SWARMDRILL_JOB_IMAGES+=" $_image"
-          done < "$_private/images"
+        job_step() { "$place/bin/python" -P -m swarmdrill.ci_job "$@"; }
+        job_step restore-cache .swarmdrill-cache || exit 3
+        trap 'job_step save-cache .swarmdrill-cache > /dev/null || true; rm -rf "$_private"' EXIT
+        for _archive in ${IMAGE_ARCHIVES:-}; do
+          docker load --quiet --input="$_archive" || exit 2
+        done > "$_private/loaded"
+        sed -Ei 's,^Loaded image: (docker\.io/(library/)?)?,,' "$_private/loaded"
+        [[ -z ${DOCKER_AUTH_CONFIG:-} ]] || printf '%s\n' "$DOCKER_AUTH_CONFIG" > "$_private/config.json"
+        if [[ -n ${CI_REGISTRY:-} && -n ${CI_REGISTRY_PASSWORD:-} ]]; then
+          docker --config="$_private" login --username="$CI_REGISTRY_USER" --password-stdin "$CI_REGISTRY" <<< "$CI_REGISTRY_PASSWORD" || true
         fi
+        job_step prepare "$_command" "${_arguments[@]}" > "$_private/images" || exit 3
+        export SWARMDRILL_JOB_IMAGES=
+        while read -r _image; do
+          # The engine may outlive the job, so it can still have an earlier job's image under the same tag.
+          if grep -qxF -- "$_image" "$_private/loaded" || { [[ $_image == *@* ]] && docker image inspect -- "$_image" &> /dev/null; }; then
+            echo "$_image needs no pull."
+          elif ! docker --config="$_private" pull --quiet -- "$_image"; then
+            # This is no error yet: the drill's own steps or logins may provide the image.
+            ! docker image inspect -- "$_image" &> /dev/null || docker rmi --force -- "$_image" > /dev/null || exit 3
+            continue
+          fi
+          [[ $_image != *@* ]] || job_step tag-pinned-image "$_image" "$_image" || exit 3
+          SWARMDRILL_JOB_IMAGES+=" $_image"
+        done < "$_private/images"
 
         _status=0
         swarmdrill "$_command" --reports-dir=reports "${_arguments[@]}" || _status=$?

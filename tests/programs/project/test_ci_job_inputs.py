@@ -263,11 +263,3 @@ def test_timeout_is_no_verdict_on_the_backup(runner):
     run = runner.github(drill_result="124")  # the exit status of `timeout`
     assert run.status == NO_VERDICT_STATUS
     assert "did not end within 50 minutes" in run.summary
-
-
-def test_action_still_runs_an_older_package(runner):
-    script(runner.home / "bin" / "python", "exit 1")  # an older package lacks the module `cli.ci_job`
-    run = runner.github(package="old.whl", env=JOB_VARIABLES, variables="TAG")
-    assert run.status == 0
-    assert "too old" in run.log
-    assert runner.drill_environment()["TAG"] == JOB_VARIABLES["TAG"]

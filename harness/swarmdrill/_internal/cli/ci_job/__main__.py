@@ -1,5 +1,6 @@
-"""Run one step of a CI job: `python -m swarmdrill._internal.cli.ci_job STEP [ARGUMENT...]`.
+"""Run one step of a CI job: `python -m swarmdrill.ci_job STEP [ARGUMENT...]`.
 
+Do not move this module. Users' copies of the GitLab template run it by this path, and skip its steps if it is missing.
 `argv` is the job's swarmdrill command line, such as `certify drill.yaml`. Steps print their results one per line.
 """
 
