@@ -16,12 +16,12 @@ from typing import Any
 
 import pytest
 
+from fakes.fault_causes import FAULT_CAUSES
 from nightly.databases.cases import cases as database_cases
 from nightly.sabotage import record
 from nightly.sabotage.cases import Case, cases
 from nightly.sabotage.record import JudgedCase
 from swarmdrill._internal.judge.attribution import DOCKER_FAILED
-from swarmdrill._internal.judge.faults.properties import FAULT_CAUSES
 from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.request.drill_file import Disaster, read_drill
 

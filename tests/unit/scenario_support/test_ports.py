@@ -29,7 +29,7 @@ def test_empty_output_has_no_ports() -> None:
 def test_data_path_port_comes_from_docker_info() -> None:
     engine = FakeEngine("manager1")
     engine.set_reply("info", json.dumps({"Cluster": {"DataPathPort": 4789}}))
-    assert ports.data_path_port(machine("manager1", engine)) == ports.DATA_PATH_PORT
+    assert ports.data_path_port(machine("manager1", engine)) == 4789
 
 
 def test_data_path_port_raises_if_the_engine_refuses() -> None:

@@ -144,18 +144,14 @@ def read_checksums(originals: Sequence[ReferenceManifests], current: Sequence[Pa
     return StoreChecksums(frozenset(steady.difference(*map(read, current))), frozenset(ever_seen))
 
 
-def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: float) -> tuple[FileGroup, ...]:
-    """Group the backed-up files by their condition in the current `manifest`, such as unchanged or absent.
-
-    `tasks_created_at` is when the tasks using the volume were created. Files written since then are the application's.
-    """
-    return tuple(group_files(reference, manifest, tasks_created_at, {}))
-
-
 def group_files(
     reference: ReferenceManifests, manifest: Path, tasks_created_at: float, changes: Mapping[str, FileChange]
 ) -> dict[FileGroup, list[str]]:
-    """Do as `compare` does, with the `changes` by key. Return each group with its paths, unless it is unchanged."""
+    """Group the backed-up files by their condition in the current `manifest`, such as unchanged or absent.
+
+    `tasks_created_at` is when the tasks using the volume were created. Files written since then are the application's.
+    `changes` are by key. Each group comes with its paths, unless it is unchanged.
+    """
     counts = Counter[FileGroup]()
     paths: dict[FileGroup, list[str]] = defaultdict(list)
     example_sizes: dict[FileGroup, int] = {}  # the size of each group's first file, which helps the user to find it

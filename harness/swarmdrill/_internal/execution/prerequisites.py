@@ -37,15 +37,15 @@ PLACEHOLDER_CONTENT = "swarmdrill-placeholder"
 _DEB_DIR = "/var/cache/swarmdrill-tools"
 
 
-def pack_files(files: Iterable[tuple[Path, str]], *, follow_links: bool = True) -> str:
-    """Return a base64 tar of (path, name in archive) pairs. `follow_links` also recurses into directories.
+def pack_files(files: Iterable[tuple[Path, str]]) -> str:
+    """Return a base64 tar of (path, name in archive) pairs. Links are followed.
 
     It stays in memory, which suits secrets. Use `send_files` for anything that may be large.
     """
     packed = io.BytesIO()
-    with tarfile.open(fileobj=packed, mode="w", dereference=follow_links) as archive:
+    with tarfile.open(fileobj=packed, mode="w", dereference=True) as archive:
         for path, name in files:
-            archive.add(path, arcname=name.lstrip("/"), recursive=follow_links)
+            archive.add(path, arcname=name.lstrip("/"))
     return b64encode(packed.getvalue()).decode()
 
 

@@ -24,6 +24,7 @@ from swarmdrill._internal.backup.protobuf import InvalidProtobuf
 from swarmdrill._internal.backup.raft.elections import ElectionEvent, ElectionKind, parse_raft_events
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.judge.engine_log import STARTUP_LINE
 from swarmdrill._internal.lab.machines.ssh import CommandTimeout, MachineUnreachable
 from swarmdrill._internal.lab.swarm.files import read_file_prefixes
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, FIND_DATA_ROOT, Machine
@@ -34,8 +35,6 @@ _COMPARED_KINDS = (ObjectKind.SERVICE, ObjectKind.NETWORK, ObjectKind.CONFIG, Ob
 # Not compared: `ingress`, which every swarm has, and what the drill creates to detect log growth and lost changes.
 _INTERNAL_NAMES = re.compile(r"ingress|entry-\d+|swarmdrill-.*")
 POLL_TIMEOUT_SECONDS = 10
-# An engine's first log line (moby cmd/dockerd/daemon.go). Lines before it come from an earlier engine process.
-STARTUP_LINE = 'msg="Starting up"'
 SHUTDOWN_LINE = 'msg="Daemon shutdown complete"'
 # Logged before each stop, and when a manager is demoted or leaves (SwarmKit manager/manager.go, Stop).
 MANAGER_STOP_LINE = 'msg="Manager shut down"'

@@ -229,11 +229,11 @@ class Deployment:
     def read_probes(self) -> dict[str, ProbeResult]:
         return probe_counts.probe_results(self.context.monitor.fresh_samples(), self.required_responses)
 
-    def wait_for_probes(self, seconds: float = PROBE_WAIT_SECONDS) -> None:
-        """Wait until the probes pass. Raises ConditionNotMet after `seconds`, or later on a slow host."""
+    def wait_for_probes(self) -> None:
+        """Wait until the probes pass. Raises ConditionNotMet."""
         if self.required_responses:
             self.context.cluster.wait(
                 message("the probes pass"),
                 lambda: probe_counts.poll_probes(self.context.monitor.fresh_samples(), self.required_responses),
-                seconds=seconds,
+                seconds=PROBE_WAIT_SECONDS,
             )

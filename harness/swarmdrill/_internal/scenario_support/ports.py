@@ -4,9 +4,8 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm import listing
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# Docker's defaults for cluster management and for overlay traffic.
+# Docker's default for cluster management.
 MANAGEMENT_PORT = 2377
-DATA_PATH_PORT = 4789
 
 
 def listening_ports(machine: Machine) -> frozenset[int]:

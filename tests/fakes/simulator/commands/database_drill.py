@@ -2,12 +2,14 @@
 
 import json
 
+from pydantic import TypeAdapter
+
 from fakes.simulator.commands.database import FakeDatabase
 from fakes.simulator.commands.project import DATABASE
 from fakes.simulator.daemon import volume_path
 from swarmdrill._internal.commands.certify.run import run_drill
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.outcome import STORED_OUTCOME
+from swarmdrill._internal.pipeline.outcome import DrillOutcome
 from swarmdrill._internal.request.compose_file import read_compose
 from swarmdrill._internal.request.drill_file import read_drill
 
@@ -57,7 +59,7 @@ class Drill:
             request, loaded.spec.disaster_names[0], project.cluster, project.cluster.client_machine
         )
         assert not project.world.unknown_commands
-        assert b"confidential" not in STORED_OUTCOME.dump_json(self.outcome)
+        assert b"confidential" not in TypeAdapter(DrillOutcome).dump_json(self.outcome)
         self.coverage = self.outcome.coverage[0].status if self.outcome.coverage else None
         self.not_checked = "\n".join(each.describe() for each in self.outcome.not_checked)
         return [self.outcome.verdict, *dict.fromkeys(each.id for each in self.outcome.reasons)]

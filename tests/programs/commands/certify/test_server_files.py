@@ -10,7 +10,7 @@ import pytest
 
 from swarmdrill._internal.data import nodes
 from swarmdrill._internal.data.layouts import find_layout
-from swarmdrill._internal.data.manifests import ReferenceManifests, compare
+from swarmdrill._internal.data.manifests import ReferenceManifests, group_files
 from swarmdrill._internal.data.store_use import StoreUse
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState, NodeCopy, QueryResult, Store
@@ -59,7 +59,8 @@ def drill(tmp_path, monkeypatch):
         shell(restore)
         new = scan(program, after, ignore_patterns=ignore)
         reference = ReferenceManifests(old.manifest, use=old.use)
-        files, layout = compare(reference, new.manifest, new.tasks_created_at), find_layout(reference, new)
+        files = tuple(group_files(reference, new.manifest, new.tasks_created_at, {}))
+        layout = find_layout(reference, new)
         copy = replace(new.copy, files={"node": files}, layouts={"node": layout})
         results = {"samples": QueryResult("v", "db", "node", 0, "last", "samples", "1")} if query else {}
         earlier = {key: replace(each, digest="first") if query == "newest" else each for key, each in results.items()}

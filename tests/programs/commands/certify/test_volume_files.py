@@ -19,7 +19,7 @@ import pytest
 
 from swarmdrill._internal.data import nodes
 from swarmdrill._internal.data.damage import files as damaged_files
-from swarmdrill._internal.data.manifests import ReferenceManifests, compare
+from swarmdrill._internal.data.manifests import ReferenceManifests, group_files
 from swarmdrill._internal.judge.data import check_data, damage_kind
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState, FileGroup, NodeCopy, Store
 from swarmdrill._internal.judge.database_model import Contents, Database, DatabaseState
@@ -27,6 +27,10 @@ from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Reason
 
 NO_CHANGE = ":"  # the shell command that does nothing
+
+
+def compare(reference, manifest, tasks_created_at):
+    return tuple(group_files(reference, manifest, tasks_created_at, {}))
 
 
 @dataclass(frozen=True)

@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import count
 
 import pytest
+from pydantic import TypeAdapter
 
 from fakes.simulator.commands.database import DATABASE_FILE
 from fakes.simulator.commands.database_drill import ADD_ORDER, BACKUP, FAIL, PASS, RESTORE, VOLUME, Drill
@@ -19,7 +20,7 @@ from swarmdrill._internal.base.trace import TRACE
 from swarmdrill._internal.data.databases import remote
 from swarmdrill._internal.judge.observation import STABLE_SECONDS
 from swarmdrill._internal.observe.tasks import TaskReader
-from swarmdrill._internal.pipeline.outcome import STORED_OUTCOME
+from swarmdrill._internal.pipeline.outcome import DrillOutcome
 
 QUERIED = {"seed": [ADD_ORDER, {"run": f"echo alice > {USERS_FILE}"}], "queries": [USERS_QUERY]}
 UNLISTED = QUERIED | {"databases": []}
@@ -494,6 +495,8 @@ def test_traffic_that_fails_after_the_restore_is_a_warning_in_version_1(drill, f
         drill.project.when(fails_from, lambda: setattr(traffic, "status", 1))
     assert drill.run(data={"traffic": [{"name": "edit a page", "run": "edit"}]}, strict=True) == [PASS, *warnings]
     assert ("edit a page: private output" in drill.private_names) == bool(warnings)
-    assert (b"failed before the restore" in STORED_OUTCOME.dump_json(drill.outcome)) == (fails_from == AFTER_BACKUP)
-    assert b"private output" not in STORED_OUTCOME.dump_json(drill.outcome)
+    assert (b"failed before the restore" in TypeAdapter(DrillOutcome).dump_json(drill.outcome)) == (
+        fails_from == AFTER_BACKUP
+    )
+    assert b"private output" not in TypeAdapter(DrillOutcome).dump_json(drill.outcome)
     assert not traffic.is_running

@@ -9,9 +9,10 @@ from dataclasses import replace
 
 import pytest
 
+from fakes.fault_causes import FAULT_CAUSES
 from nightly.faults.cases import DIRECTORY, load_cases
 from swarmdrill._internal.judge.faults.names import Fault
-from swarmdrill._internal.judge.faults.properties import FAULT_CAUSES, judge_faults
+from swarmdrill._internal.judge.faults.properties import judge_faults
 from swarmdrill._internal.pipeline.advice.faults import add_fault_advice
 from swarmdrill._internal.request.drill_file import read_drill
 
@@ -30,7 +31,7 @@ def test_procedures_cover_every_fault_and_every_violation():
     assert len(flawed) == 13
     assert len(CASES) == 20, "13 flawed and 7 good procedures"
     assert {each.fault for each in flawed} == {*Fault}
-    assert {violation for each in flawed for violation in each.violations} == {*FAULT_CAUSES}
+    assert {violation for each in flawed for violation in each.violations} == FAULT_CAUSES
 
 
 def test_backup_that_runs_only_on_the_leader_is_told_about_the_election():

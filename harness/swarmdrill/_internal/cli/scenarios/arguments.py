@@ -17,8 +17,6 @@ from swarmdrill._internal.base.settings import OPTIONS, Option, Settings
 from swarmdrill._internal.reports import owned_files
 
 OVERRIDABLE_FIXTURES = {"procedure", "stack"}  # a project's conftest.py may override these for the built-in scenarios
-# Saves over a second if no scenario uses Hypothesis, whose plugin imports the whole library to print its summary.
-DISABLE_HYPOTHESIS_OPTION = "-pno:hypothesispytest"
 # Use the same name as the checkout's conftest.py, so that pytest loads the plugin only once.
 _LOAD_PLUGIN = ("-p", "swarmdrill._internal.pytestplugin.hooks")
 # An empty configuration file takes the place of the project's.

@@ -157,9 +157,7 @@ def _join_names(names: Sequence[str]) -> str:
     return message("{each:,}", each=names) if names else ""
 
 
-def format_backup_set(
-    backups: BackupSet, good_count: int, *, with_advice: bool = True, autolock: bool = False
-) -> Iterator[str]:
+def format_backup_set(backups: BackupSet, good_count: int, *, with_advice: bool = True) -> Iterator[str]:
     """Yield lines on whether the backups can be restored together, and with `with_advice` on how to restore them.
 
     `good_count` is the number of backups that are restorable on their own.
@@ -194,8 +192,7 @@ def format_backup_set(
     elif backups.without_backup:
         yield message("! there is no good backup of {names:,}", names=backups.without_backup)
     yield from (f"! {localized(each)}" for each in describe_lagging_backups(backups))
-    autolock = autolock or backups.autolock
-    if good_count and autolock and not backups.has_quorum:
+    if good_count and backups.autolock and not backups.has_quorum:
         yield message(
             "✗ there are too few backups to elect a leader, and autolock prevents forcing a new cluster (moby#36852):"
         )

@@ -25,14 +25,6 @@ from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 
-# The cause that is reported for a violation of each `Property`, in the same order.
-FAULT_CAUSES = (
-    Cause.FALSE_SUCCESS,
-    Cause.LEFT_DOWN,
-    Cause.LAST_BACKUP_LOST,
-    Cause.NEXT_BACKUP_FAILED,
-    Cause.UNSAFE_RESTORE,
-)
 _NO_DESTINATION = message("The drill has no keep path or server, so the backup's files are unknown")
 _NOT_REACHED = message("The drill ended before this check")
 _NOTHING_RESTORES = message("No backup was seen to restore, even without a fault")

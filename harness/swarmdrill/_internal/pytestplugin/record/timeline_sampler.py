@@ -25,6 +25,7 @@ from swarmdrill._internal.base.errors import NotProven
 from swarmdrill._internal.base.events import CommandFinished, EngineMoment, Event, Looked, LooksBegan, SeenLog
 from swarmdrill._internal.base.languages import current_language, localized
 from swarmdrill._internal.base.messages import Message, message, message_from_error
+from swarmdrill._internal.judge.engine_log import STARTUP_LINE
 from swarmdrill._internal.lab.swarm.machine import KILLED_BY_DRILL_LINE, InjectedFault, Machine
 from swarmdrill._internal.lab.swarm.parallel import on_each
 from swarmdrill._internal.observe import node_status
@@ -41,7 +42,7 @@ _ACTION_PATTERNS = {
     "restore": re.compile(rf"\bcp -\w+ \S+ \S+/{STATE_DIR_NAME}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
 }
 _LOG_TEXT_BY_KIND = {
-    "up": node_status.STARTUP_LINE,
+    "up": STARTUP_LINE,
     "down": node_status.SHUTDOWN_LINE,
     "resigned": node_status.MANAGER_STOP_LINE,
 }

@@ -127,12 +127,6 @@ class ConnectionPool:
         return response, content
 
 
-def get(socket_path: Path, resource: str, *, timeout: float) -> ApiResponse:
-    """Like `ConnectionPool.get`, for a single request."""
-    with closing(ConnectionPool()) as pool:
-        return pool.get(socket_path, resource, timeout=timeout)
-
-
 def post(socket_path: Path, resource: str, document: object, *, timeout: float) -> ApiResponse:
     """POST a JSON document to a resource, within `timeout` seconds in all. Raises NoAnswer."""
     with closing(_UnixConnection(socket_path, timeout)) as connection:
@@ -140,7 +134,7 @@ def post(socket_path: Path, resource: str, document: object, *, timeout: float) 
 
 
 def get_by_context(client: str, context: str, resource: str, *, timeout: float) -> ApiResponse:
-    """Like `get`, through `context` with the docker executable `client`. Raises NoAnswer with the client's error."""
+    """GET a resource through `context` with the docker executable `client`. Raises NoAnswer with the client's error."""
     connection = _DialStdioConnection(client, context, timeout)
     try:
         response = _parse(*_exchange(connection, resource))
