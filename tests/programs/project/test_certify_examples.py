@@ -25,6 +25,7 @@ from fakes.programs import python_script
 from nightly.composite_action import ActionRun
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.reports import owned_files, signature
+from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY
 
 # The real command, with only setup and the lab faked. The fake runner passes the job's verdict in $FINDS.
 SWARMDRILL_SCRIPT = f"""
@@ -68,7 +69,7 @@ def files_with_private_key(runner: CiRunner) -> list[Path]:
 def keep_only_cached_certificates(runner: CiRunner) -> Path:
     """Delete the reports except the cached certificates, as between CI runs, and return their directory."""
     reports = runner.repository / "reports"
-    certificates = reports / files.HISTORY_DIRECTORY
+    certificates = reports / HISTORY_DIRECTORY
     cache = runner.home / "cache"
     certificates.rename(cache)
     shutil.rmtree(reports)
@@ -88,7 +89,7 @@ def test_job_signs_with_the_secret_and_exits_with_the_drills_status(
     assert run.status == status, run.log
 
     # The envelope is the certificate with its signature.
-    envelope = (runner.repository / "reports" / files.ENVELOPE_FILE).read_bytes()
+    envelope = (runner.repository / "reports" / files.FILES.envelope_file).read_bytes()
     public_key = signature.read_public_key(runner.home / "ops.key.pub")
     certificate = signature.verify_envelope(envelope, public_key).certificate
     assert certificate["verdict"] == verdict
@@ -188,7 +189,7 @@ def test_action_caches_certificates_and_uploads_reports_after_a_failure(tmp_path
     failed_run = CiRunner(tmp_path).github(drill_result="1")
     inputs_of_called_actions = [inputs for _name, inputs in failed_run.used]
     cache_restore, _node_cache_restore, cache_save, upload = inputs_of_called_actions
-    assert cache_restore["path"] == cache_save["path"] == f"reports/{files.HISTORY_DIRECTORY}"
+    assert cache_restore["path"] == cache_save["path"] == f"reports/{HISTORY_DIRECTORY}"
     # The key is the prefix that finds earlier caches (`restore-keys`), then the run id (7) and the attempt (1).
     assert cache_restore["key"] == cache_save["key"] == f"{cache_restore['restore-keys']}7-1"
     assert upload["path"] == "reports/"
@@ -197,7 +198,7 @@ def test_action_caches_certificates_and_uploads_reports_after_a_failure(tmp_path
 def test_gitlab_template_always_caches_certificates_and_uploads_reports() -> None:
     cache = GITLAB_JOB["cache"][0]
     assert cache["when"] == "always"
-    assert cache["paths"] == [f"reports/{files.HISTORY_DIRECTORY}/"]
+    assert cache["paths"] == [f"reports/{HISTORY_DIRECTORY}/"]
     artifacts = GITLAB_JOB["artifacts"]
     assert artifacts["when"] == "always"
     assert artifacts["paths"] == ["reports/"]

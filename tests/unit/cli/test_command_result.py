@@ -63,7 +63,9 @@ def test_quiet_prints_the_verdict_and_its_reasons(capfd):
 def test_quiet_batch_has_each_jobs_rows(capfd):
     main(["certify", "--quiet"])
     _verdict, *rows = capfd.readouterr().out.splitlines()
-    with command_result.printing_only_the_result(Namespace(quiet=True, verbose=False), Namespace(pause=None)):
+    with command_result.printing_only_the_result(
+        Namespace(json=False, quiet=True, verbose=False), Namespace(pause=None)
+    ):
         publish_batch(ExitStatus.FAILED, [], {"tar": (ExitStatus.FAILED, Path("reports/certificate.json").resolve())})
     assert capfd.readouterr().out.splitlines() == ["✗ a job failed", *rows[:-1], "✗ a job failed"]
 

@@ -18,9 +18,8 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.pipeline.job import JobError
-from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports import signature, signing_keys
 
 # A job's scenario, written to lab.py: one test returns a result, and one raises an error.
 SCENARIO = """
@@ -136,12 +135,14 @@ def test_commands_that_start_together_share_one_key(tmp_path):
     def first_use(_):
         """Get the default key at the same moment as the other threads, and return its id."""
         barrier.wait()
-        key_file = files.ensure_signing_key(key_path=None, state_dir=tmp_path / "work")
+        key_file = signing_keys.ensure_default_key(tmp_path / "work")
         return signature.key_id(signature.read_private_key(key_file).public_key())
 
     with ThreadPoolExecutor(barrier.parties) as pool:
         ids = set(pool.map(first_use, range(barrier.parties)))
-    assert ids == {signature.key_id(signature.read_public_key(tmp_path / "work" / f"{files.DEFAULT_KEY_PATH}.pub"))}
+    assert ids == {
+        signature.key_id(signature.read_public_key(tmp_path / "work" / f"{signing_keys.DEFAULT_KEY_PATH}.pub"))
+    }
 
 
 def test_a_partial_engine_version_is_resolved(monkeypatch):

@@ -31,5 +31,7 @@ def test_names_are_saved_privately_and_shown_only_where_allowed(
 def test_file_stays_out_of_reports_that_contain_the_work_directory(tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     reports = tmp_path / "reports"
-    deliver_names([NAME], SimpleNamespace(), SimpleNamespace(state_dir=reports / "work", reports_dir=reports))
+    deliver_names(
+        [NAME], SimpleNamespace(show_names=False), SimpleNamespace(state_dir=reports / "work", reports_dir=reports)
+    )
     assert [each.is_relative_to(reports) for each in tmp_path.rglob("*.txt")] == [False]

@@ -50,7 +50,8 @@ from swarmdrill._internal.pipeline.job import Job
 from swarmdrill._internal.request.drill_file import read_drill
 
 job = Job(DrillRequest(read_drill(pathlib.Path("drill.yaml")), {}))
-arguments, scenario = argparse.Namespace(command_line=["certify"]), pathlib.Path("installed/certify.py").resolve()
+arguments = argparse.Namespace(command_line=["certify"], verbose=False)
+scenario = pathlib.Path("installed/certify.py").resolve()
 run_job(job, scenario, Settings.read({}, lambda _: None), arguments, workers=sys.argv[1])
 """
 

@@ -12,12 +12,12 @@ from swarmdrill._internal.reports import owned_files
 
 # Each row has the clean-up function of `certify` or `upgrade`, and a user's file named like one of its documents.
 USER_FILES = [
-    (files.remove, "certificate.html", "<title>My diploma</title>"),
-    (files.remove, "certificate.json", '{"name": "my own, of swarmdrill"}'),
-    (files.remove, "certificate.svg", "<svg><title>swarm restore</title></svg>"),
-    (files.remove, "certificate.dsse.json", '{"payload": 1}'),
-    (page.remove_previous_report, "upgrade.md", "# What I think of swarmdrill upgrade\n"),
-    (page.remove_previous_report, "upgrade.json", "[1]"),
+    (files.FILES.remove, "certificate.html", "<title>My diploma</title>"),
+    (files.FILES.remove, "certificate.json", '{"name": "my own, of swarmdrill"}'),
+    (files.FILES.remove, "certificate.svg", "<svg><title>swarm restore</title></svg>"),
+    (files.FILES.remove, "certificate.dsse.json", '{"payload": 1}'),
+    (page.FILES.remove, "upgrade.md", "# What I think of swarmdrill upgrade\n"),
+    (page.FILES.remove, "upgrade.json", "[1]"),
 ]
 
 
@@ -40,13 +40,13 @@ def test_symlink_to_a_user_file_is_kept(tmp_path: Path) -> None:
     (tmp_path / "mine").write_text("<!-- made by swarmdrill -->")
     (tmp_path / "upgrade.md").symlink_to("mine")
     with pytest.raises(UsageProblem):
-        page.remove_previous_report(tmp_path)
+        page.FILES.remove(tmp_path)
     assert (tmp_path / "upgrade.md").is_symlink()
 
 
 def test_empty_document_is_removed(tmp_path: Path) -> None:
     (tmp_path / "upgrade.md").touch()
-    page.remove_previous_report(tmp_path)
+    page.FILES.remove(tmp_path)
     assert not any(tmp_path.iterdir())
 
 

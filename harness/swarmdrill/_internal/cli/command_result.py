@@ -118,7 +118,7 @@ def publishing_errors() -> Iterator[None]:
 @contextmanager
 def printing_only_the_result(arguments: argparse.Namespace, settings: Settings) -> Iterator[None]:
     """With `--json` or `--quiet`, print only the block's last published result on stdout. Raises UsageProblem."""
-    as_json, is_quiet = getattr(arguments, "json", False), getattr(arguments, "quiet", False)
+    as_json, is_quiet = arguments.json, arguments.quiet
     if not as_json and not is_quiet:
         yield
         return

@@ -4,7 +4,6 @@ request to a scenario in `pytestplugin.jobs`, and collects its results and error
 
 import argparse
 from collections.abc import Sequence
-from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -50,18 +49,16 @@ def run_job(
 ) -> ExitStatus:
     """Run a scenario for the job's request, fill in the job's results and errors, and return the exit status.
 
-    `workers` is xdist's `-n`. With `--json`, progress goes to stderr. The last run's observations file is removed
-    first; raises UsageProblem if swarmdrill did not write that file.
+    `workers` is xdist's `-n`. The last run's observations file is removed first; raises UsageProblem if swarmdrill did
+    not write that file.
     """
     owned_files.remove_documents(settings.reports_dir, [recording.OBSERVATIONS_FILE])
-    verbosity = ("-v",) if getattr(arguments, "verbose", False) else _QUIET_OPTIONS
+    verbosity = ("-v",) if arguments.verbose else _QUIET_OPTIONS
     command_line = batches.command_line_option(arguments)
     argv = [_LOAD_JOB_PLUGIN, *options_blocking_other_plugins(), f"-n{workers}", *verbosity, command_line]
     status_plugin = ExitStatusPlugin()
-    is_stdout_reserved = getattr(arguments, "json", False) and not getattr(arguments, "quiet", False)
-    redirection = command_result.redirected_stdout() if is_stdout_reserved else nullcontext()
     plugins = [status_plugin, PluginRegistration(JOB_PLUGIN_NAME, job)]
-    with redirection, command_result.hiding_job_summary(), hiding_pytest_variables():
+    with command_result.hiding_job_summary(), hiding_pytest_variables():
         exit_code = pytest.main(job_arguments(argv, settings, [scenario, *more_scenarios]), plugins=plugins)
     return status_plugin.exit_status(exit_code)
 

@@ -24,7 +24,7 @@ def deliver_names(names: Sequence[Message], arguments: argparse.Namespace, setti
         return []
     is_interactive = sys.stdout.isatty() and not process_environment().get("CI")
     shown = lines[:_MAX_SHOWN] if is_interactive else []
-    if getattr(arguments, "show_names", False):
+    if arguments.show_names:
         shown = lines
     try:
         file = _save(lines, settings)

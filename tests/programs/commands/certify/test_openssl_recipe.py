@@ -33,7 +33,7 @@ def signed_dir(tmp_path: Path) -> Path:
         drill, inputs, drill.spec.disasters, (), {}, trial_count=1, repeat_command='é"},"name":"planted'
     )
     signature.generate_key_pair(tmp_path / "ops.key")
-    files.write(document, tmp_path / "reports", tmp_path / "ops.key")
+    files.render(document, tmp_path / "reports").write_signed(tmp_path / "reports", tmp_path / "ops.key")
     return tmp_path
 
 
@@ -60,7 +60,7 @@ def test_a_changed_byte_of_a_file_is_found(signed_dir: Path, name: str) -> None:
 
 
 def test_a_changed_byte_of_the_statement_is_found(signed_dir: Path) -> None:
-    file = signed_dir / "reports" / files.ENVELOPE_FILE
+    file = signed_dir / "reports" / files.FILES.envelope_file
     envelope = json.loads(file.read_bytes())
     envelope["payload"] = b64encode(b64decode(envelope["payload"]).replace(b"unknown", b"unknowN", 1)).decode()
     file.write_bytes(signature.canonical_json(envelope) + b"\n")

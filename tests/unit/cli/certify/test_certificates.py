@@ -87,7 +87,7 @@ def sign_and_write(*certificates: Certificate) -> None:
     if not key.exists():
         signature.generate_key_pair(key)
     for each in certificates:
-        files.write(each, Path("reports"), key)
+        files.render(each, Path("reports")).write_signed(Path("reports"), key)
 
 
 @pytest.mark.parametrize("name", ["certificate.json", "certificate.html", "certificate.svg"])

@@ -21,6 +21,7 @@ from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY, SIGNATURE_SUFFIX
 
 REPORTS = Path("reports")
 CHECK_COMMAND = ["certificates", "--key=ops.key.pub", "--metrics=drill.prom"]
@@ -65,15 +66,15 @@ def write_history(*keys: str) -> list[StoredCertificate]:
     The second has a failing verdict, and all others pass.
     """
     template = certify(DrillVerdict.RESTORES)  # its own files are deleted, so that the history starts empty
-    for path in (REPORTS / files.HISTORY_DIRECTORY).iterdir():
+    for path in (REPORTS / HISTORY_DIRECTORY).iterdir():
         path.unlink()
     for number, key in enumerate(keys):
         verdict = DrillVerdict.DOES_NOT if number == 1 else template.verdict
         issued = template.issued - timedelta(days=9 - number)
         previous = files.latest_certificate_digest(REPORTS)
         certificate = replace(template, issued=issued, verdict=verdict, previous=previous)
-        files.write(certificate, REPORTS, Path(f"{key}.key"))
-    envelopes = sorted((REPORTS / files.HISTORY_DIRECTORY).glob(f"*{files.SIGNATURE_SUFFIX}"))
+        files.render(certificate, REPORTS).write_signed(REPORTS, Path(f"{key}.key"))
+    envelopes = sorted((REPORTS / HISTORY_DIRECTORY).glob(f"*{SIGNATURE_SUFFIX}"))
     return [StoredCertificate(Path(str(each).replace(".dsse", "")), each) for each in envelopes]
 
 
@@ -126,7 +127,7 @@ def test_failed_certificate_replaced_by_a_passing_one_is_detected(key: str, caps
     json_file.unlink()
     envelope.unlink()
     # Even if validly signed, its digest is not the one that its successor names.
-    files.write(passing, REPORTS, Path(key))
+    files.render(passing, REPORTS).write_signed(REPORTS, Path(key))
     assert main(CHECK_COMMAND) == ExitStatus.FAILED
     assert GAP_MESSAGE in capsys.readouterr().out
 
@@ -153,7 +154,9 @@ def test_concurrent_runs_are_not_reported_as_a_gap() -> None:
     """Two runs that overlap both name the same predecessor."""
     first, second = write_history("ops", "ops")
     concurrent = CERTIFICATE_ADAPTER.validate_json(second.json_file.read_bytes())
-    files.write(replace(concurrent, issued=concurrent.issued + timedelta(minutes=1)), REPORTS, Path("ops.key"))
+    files.render(replace(concurrent, issued=concurrent.issued + timedelta(minutes=1)), REPORTS).write_signed(
+        REPORTS, Path("ops.key")
+    )
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
     # Pruning their common predecessor is no gap either.
     first.json_file.unlink()

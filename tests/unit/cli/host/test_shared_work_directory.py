@@ -17,10 +17,10 @@ from swarmdrill._internal.base.locations import user_state_directories
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.host import clean
 from swarmdrill._internal.cli.labs import down
-from swarmdrill._internal.commands.certify.certificate import default_key, files
 from swarmdrill._internal.host.setup.daemon import Daemon
 from swarmdrill._internal.lab.machines.lab import default_lab
-from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports import signature, signing_keys
+from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY
 
 
 @pytest.fixture(autouse=True)
@@ -106,19 +106,19 @@ def test_missing_lab_names_the_directory_that_has_it(shared_dir):
 
 def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is_reported(shared_dir):
     """`warn_of_key_change` returns a warning if the next certificate would get another key than the earlier one."""
-    assert default_key.warn_of_key_change(read_settings()) == []
+    assert signing_keys.warn_of_key_change(read_settings()) == []
     # Create a key in the shared directory, and sign an earlier certificate with it.
-    key = files.ensure_signing_key(None, default_key.find_key_directory(read_settings()))
-    history = read_settings().reports_dir / files.HISTORY_DIRECTORY
+    key = signing_keys.ensure_default_key(signing_keys.find_key_directory(read_settings()))
+    history = read_settings().reports_dir / HISTORY_DIRECTORY
     history.mkdir(parents=True)
     (history / "1.dsse.json").write_bytes(signature.sign_envelope({}, {}, signature.read_private_key(key)))
     # Create a second key in the project.
-    files.ensure_signing_key(None, Path.cwd() / ".swarmdrill")
-    assert default_key.find_key_directory(read_settings()) == shared_dir
-    assert default_key.warn_of_key_change(read_settings()) == []
+    signing_keys.ensure_default_key(Path.cwd() / ".swarmdrill")
+    assert signing_keys.find_key_directory(read_settings()) == shared_dir
+    assert signing_keys.warn_of_key_change(read_settings()) == []
     # Without its public half, the first key is no longer found.
     Path(f"{key}.pub").unlink()
-    (warning,) = default_key.warn_of_key_change(read_settings())
+    (warning,) = signing_keys.warn_of_key_change(read_settings())
     assert "was not signed with" in warning
 
 
@@ -129,7 +129,7 @@ class TestLabsOfAnotherProject:
         provider = install_fake_provider(shared_dir, monkeypatch)
         monkeypatch.delenv(locations.STATE_VARIABLE)
         prepare_state_directory(shared_dir)
-        files.ensure_signing_key(None, shared_dir)  # creates the key
+        signing_keys.ensure_default_key(shared_dir)  # creates the key
         labs = [
             make_leftover_lab(provider, shared_dir / "labs", name, kept=True) for name in ("default", "run-1-c0ffee")
         ]
@@ -158,7 +158,7 @@ class TestLabsOfAnotherProject:
         state_dir = str(shared_dir) if situation == "--state-dir" else None
         assert self.run_clean(*arguments, state_dir=state_dir) == 0
         assert not any(each.directory.exists() for each in labs)
-        assert (shared_dir / files.DEFAULT_KEY_PATH).exists()
+        assert (shared_dir / signing_keys.DEFAULT_KEY_PATH).exists()
 
     def test_down_removes_only_the_default_lab(self, labs, tmp_path, capsys):
         # Unlike `clean`, `down` removes another project's default lab, and says whose it was.

@@ -144,7 +144,7 @@ def test_findings_survive_a_later_lab_failure(
     def run_scenario(_: list[str], plugins: list[Any]) -> int:
         """Stand in for the pytest session: run its only test, and report the test's error to the job."""
         job = plugins[-1]
-        monkeypatch.setattr(verify, "job_of", lambda _: job)
+        monkeypatch.setattr(verify, "required_job", lambda _: job)
         cluster = SimpleNamespace(managers=["manager1"], lab=SimpleNamespace(mark_not_reusable=lambda: None))
         with pytest.raises(LabBroken) as raised:
             verify.test_backup(cluster, None)

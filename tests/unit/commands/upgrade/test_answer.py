@@ -10,7 +10,7 @@ from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.messages import quoted
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.cli.upgrade.options import WORKLOAD_DIRECTORY
-from swarmdrill._internal.cli.upgrade.rehearsal import _print_decision
+from swarmdrill._internal.cli.upgrade.rehearsal import _conclude
 from swarmdrill._internal.cli.upgrade.stack_drill import build_stack_drill
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, run_preflight_checks
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
@@ -38,18 +38,16 @@ def compose(tmp_path, monkeypatch):
     return tmp_path / "compose.yaml"
 
 
-def test_every_output_opens_with_the_costs_and_warnings(tmp_path, monkeypatch):
+def test_every_output_opens_with_the_costs_and_warnings(tmp_path):
     warning = Check("replicas", CheckResult.WARNING, quoted("only one replica: db"), quoted("Plan for downtime."))
     outcome = decide_outcome(successful_upgrade(checks=[warning]))
-    published = []
-    monkeypatch.setattr("swarmdrill._internal.cli.command_result.publish", published.append)
     signature.generate_key_pair(tmp_path / "key")
-    page.write_report(outcome, tmp_path, tmp_path / "key")
-    _print_decision(outcome, tmp_path)
+    page.render_report(outcome).write_signed(tmp_path, tmp_path / "key")
+    summary = _conclude(outcome, tmp_path, tmp_path / "key").result
     for text in (
-        published[0].details.partition("✓ GO")[2],
-        published[0].as_text(),
-        published[0].as_markdown().partition("<details>")[0],
+        summary.details.partition("✓ GO")[2],
+        summary.as_text(),
+        summary.as_markdown().partition("<details>")[0],
         Path(page.HTML_FILE).read_text().partition("</header>")[0],
         Path(page.MARKDOWN_FILE).read_text().partition("\n## ")[0],
     ):

@@ -78,7 +78,7 @@ def write_reports(outcome: UpgradeOutcome, directory: Path) -> None:
     """Write the reports of `outcome` to `directory`, signed with a new key."""
     key = directory.with_name(f"{directory.name}.key")
     signature.generate_key_pair(key)
-    page.write_report(outcome, directory, key)
+    page.render_report(outcome).write_signed(directory, key)
 
 
 def test_the_page_is_japanese_and_its_json_english(tmp_path: Path) -> None:
@@ -432,7 +432,7 @@ def test_signature_verifies_only_if_no_report_was_changed(tampered_file: str | N
     write_reports(outcome_with(changes=[difference_finding(message("config/page is lost"))]), tmp_path)
     if tampered_file:
         (tmp_path / tampered_file).write_text("GO", encoding="utf-8")
-    status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE_FILE), f"--key={tmp_path}.key.pub"])
+    status = main.main(["verify-certificate", str(tmp_path / page.FILES.envelope_file), f"--key={tmp_path}.key.pub"])
     assert status == (ExitStatus.FAILED if tampered_file else ExitStatus.GOOD)
 
 
@@ -483,7 +483,7 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
     assert "✗ after step 1: scale, run on manager1: rpc error" in terminal
     assert "new leader after 12 s, management outage 11.5 s, 12 of 900 requests failed" in terminal
     assert outcome.advice["changed"] in terminal
-    page.remove_previous_report(tmp_path)
+    page.FILES.remove(tmp_path)
     assert not [*tmp_path.iterdir()]
 
 

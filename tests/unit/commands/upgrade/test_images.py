@@ -184,7 +184,7 @@ def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -
 
     key = tmp_path / "key"
     signature.generate_key_pair(key)
-    page.write_report(outcome, tmp_path, key)
+    page.render_report(outcome).write_signed(tmp_path, key)
     for name, header_end in ((page.HTML_FILE, "</header>"), (page.MARKDOWN_FILE, "\n## ")):
         header, _, _ = (tmp_path / name).read_text(encoding="utf-8").partition(header_end)
         assert "GO, with assumptions" in header

@@ -12,11 +12,12 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
-from swarmdrill._internal.commands.certify.certificate import default_key, files, metrics
+from swarmdrill._internal.commands.certify.certificate import files, metrics
 from swarmdrill._internal.commands.certify.certificate.document import Certificate
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.reports import attempts, signature
+from swarmdrill._internal.reports import attempts, signature, signing_keys
 from swarmdrill._internal.reports.shards import batch
+from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -31,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """List the certificates signed with the chosen key, newest last. Fail if one was changed or removed."""
     max_age = parse_max_age(arguments.max_age, "26h, 7d or 2w") if arguments.max_age else None
-    key = signature.read_public_key(Path(arguments.key or default_key.find_public_key(settings)))
+    key = signature.read_public_key(Path(arguments.key or signing_keys.find_public_key(settings)))
     certificates, history_errors, skip_notes = files.read_certificate_history(settings.reports_dir, key)
     for each in certificates:
         results = [f"{result.disaster.value} {result.verdict.value}" for result in each.disasters]
@@ -42,7 +43,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     for problem in history_errors:
         print(f"✗ {localized(problem)}")
     if not certificates:
-        print_message(message("there is no certificate in {path}", path=settings.reports_dir / files.HISTORY_DIRECTORY))
+        print_message(message("there is no certificate in {path}", path=settings.reports_dir / HISTORY_DIRECTORY))
     expected_drills = batch.read_expected_drills(settings.reports_dir).values()
     # Each drill's last passing certificate; None for a drill that a batch expected but that has never passed.
     last_passed = {**dict.fromkeys(expected_drills), **files.find_last_passes(certificates)}

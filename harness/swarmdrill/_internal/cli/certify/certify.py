@@ -30,12 +30,13 @@ from swarmdrill._internal.cli.certify.selection import (
 )
 from swarmdrill._internal.cli.certify.storage_prompt import confirm_test_storage
 from swarmdrill._internal.cli.certify.verdict_summary import summarize_certificate, summarize_checks
+from swarmdrill._internal.cli.command_run import Conclusion, Ending, run_command
 from swarmdrill._internal.cli.engine_choice import with_custom_engine
 from swarmdrill._internal.cli.engine_match import describe_substitute_build
 from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
 from swarmdrill._internal.cli.private_names import deliver_names
 from swarmdrill._internal.cli.screens import is_terminal
-from swarmdrill._internal.commands.certify.certificate import default_key, files
+from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, add_faults, build_certificate
 from swarmdrill._internal.commands.certify.certificate.faults import combine_reports
 from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
@@ -52,6 +53,7 @@ from swarmdrill._internal.pipeline.job import Job
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
 from swarmdrill._internal.preflight.checks import Preflight, check_drill, find_unknown_step_nodes
 from swarmdrill._internal.procedures.loading import load_procedure
+from swarmdrill._internal.reports import signing_keys
 from swarmdrill._internal.reports.answer import Answer, Style
 from swarmdrill._internal.reports.shards import batch, job_durations
 from swarmdrill._internal.request import accept_rules
@@ -99,32 +101,29 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    with command_result.publishing_errors(), command_result.printing_only_the_result(arguments, settings):
-        return _run_drills(arguments, settings)
-
-
-def _run_drills(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     paths = arguments.drills or [DEFAULT_DRILL_FILE]
-    if getattr(arguments, "check", False):
-        return _check_without_running(paths, arguments)
-    # Remove the previous certificate and batch record first, so that a failed run cannot leave it behind.
-    files.remove(settings.reports_dir)
+    if arguments.check:
+        return run_command(lambda _: _check_without_running(paths, arguments), arguments, settings)
+    return run_command(lambda _: _run_drills(paths, arguments, settings), arguments, settings, replaces=files.FILES)
+
+
+def _run_drills(paths: Sequence[str], arguments: argparse.Namespace, settings: Settings) -> Ending:
     batch.remove_last_batch(settings.reports_dir)
     drills = {path: _load_drill(path, arguments) for path in paths}
     if len(paths) > 1 or settings.shard or settings.profile:  # a batch: each file gets a child process
         _require_unique_names(drills)
         jobs = [_batch_job(path, drills[path], with_drill_options(drills[path], arguments), settings) for path in paths]
         return batches.run(jobs, settings)
-    status = _certify(drills[paths[0]], arguments)
-    return _run_drills(arguments, settings) if status is None else status
+    ending = _certify(drills[paths[0]], arguments)
+    return _run_drills(paths, arguments, settings) if ending is None else ending
 
 
 def _load_drill(path: str, arguments: argparse.Namespace) -> LoadedDrill:
     if path == DEFAULT_DRILL_FILE and not os.path.lexists(path):
         raise UsageProblem(message("There is no {file} here. Write one with `swarmdrill init`.", file=path))
     drill = read_drill(locations.expand_home(path), check_files=False)
-    if getattr(arguments, "strict", False):
-        return LoadedDrill(drill.file, drill.spec.model_copy(update={"strict": True}))  # `.drill`: the parsed file
+    if arguments.strict:
+        return LoadedDrill(drill.file, drill.spec.model_copy(update={"strict": True}))
     return drill
 
 
@@ -189,7 +188,7 @@ def _run_preflight(
     drill: LoadedDrill, arguments: argparse.Namespace, settings: Settings
 ) -> tuple[Preflight, Mapping[str, Path]]:
     """Return the offline checks' result and the Python procedure's files. Raises UsageProblem with all errors."""
-    stand_in = getattr(arguments, "stand_in", False)  # a stand-in replaces a service whose image is not available
+    stand_in = arguments.stand_in  # a stand-in replaces a service whose image is not available
     preflight = check_drill(
         drill, settings, process_environment(), host_mode_ports=arguments.publish_as_host, use_stand_ins=stand_in
     )
@@ -216,8 +215,8 @@ def _run_preflight(
     return preflight, procedure_paths
 
 
-def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitStatus | None:
-    """Validate one drill, run its disasters and faults in labs, then sign, write and print the certificate.
+def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> Ending | None:
+    """Validate one drill, run its disasters and faults in labs, and return its certificate.
 
     Return None if the user has asked for a new lab at the prompt of `--pause`.
     """
@@ -227,10 +226,10 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
     test_storage = confirm_test_storage(drill, preflight.stacks)
     faults = select_faults(arguments, drill.spec, settings.managers)
     disasters = [] if has_only_faults(arguments) else _select_disasters(arguments, drill)
-    pull_images(drill, preflight.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
+    pull_images(drill, preflight.stacks, settings, is_quiet=arguments.quiet)
     inputs = InputDigests(drill, preflight.stacks, procedure_paths, settings.daemon_json)  # hashes the input files
-    output.print_warnings([] if arguments.key else default_key.warn_of_key_change(settings))
-    key = files.ensure_signing_key(arguments.key, default_key.find_key_directory(settings))
+    output.print_warnings([] if arguments.key else signing_keys.warn_of_key_change(settings))
+    key = signing_keys.choose_key(arguments.key, settings)
     previous_digest = files.latest_certificate_digest(settings.reports_dir)  # chains each certificate to the last
     request = DrillRequest(drill, preflight.stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
     prompt = None
@@ -276,7 +275,6 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
     # A drill that has dropped a disaster since its last pass fails once, so that the loss of coverage is noticed.
     removed_by_drill = files.find_removed_disasters([certificate], settings.reports_dir, *arguments.batch_dir)
     removed_disasters = removed_by_drill.get(certificate.name, ())
-    files.write(certificate, settings.reports_dir, key, languages.resolve_language(None))
     if removed_disasters:
         report_removed_disasters(removed_disasters, settings)
     add_skipped_cases(certificate.missing_proof, settings)
@@ -284,9 +282,7 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> ExitSta
         add_failed_case(join_messages(list_refusals(certificate.missing_proof)), settings, is_unknown=True)
     has_findings = certificate.reasons or certificate.verdict is not DrillVerdict.RESTORES
     names = deliver_names(job.private_names if has_findings else (), arguments, settings)
-    _print_verdict(certificate, removed_disasters, settings, names)
-    status = EXIT_STATUSES[certificate.verdict]
-    return ExitStatus.FAILED if removed_disasters and status is ExitStatus.GOOD else status
+    return _conclude(certificate, removed_disasters, settings, names, key)
 
 
 def _read_edited_request(
@@ -328,20 +324,25 @@ def _combine_fault_reports(job: _CertifyJob, trials: int) -> FaultReport | None:
     return combine_reports(reports, job.request.faults, disaster, trials, job.errors) if job.request.faults else None
 
 
-def _print_verdict(
-    certificate: Certificate, removed_disasters: Sequence[DisasterName], settings: Settings, names: Sequence[Message]
-) -> None:
-    """Print the verdict, and publish it for `--json`, `--quiet` and the job summary."""
+def _conclude(
+    certificate: Certificate,
+    removed_disasters: Sequence[DisasterName],
+    settings: Settings,
+    names: Sequence[Message],
+    key: Path,
+) -> Conclusion:
+    reports, status = settings.reports_dir, EXIT_STATUSES[certificate.verdict]
     language = languages.resolve_language(None)
     style = Style.of_stdout()
-    can_pause = bool(style.width) and not settings.pause and EXIT_STATUSES[certificate.verdict] is ExitStatus.FAILED
+    can_pause = bool(style.width) and not settings.pause and status is ExitStatus.FAILED
     hints = [message("To look around and try a fix in the same lab, add --pause=failed.")] if can_pause else []
-    print()
-    print(output.format_certificate(certificate, settings.reports_dir, language, style=style, names=names, hints=hints))
+    lines = ["", output.format_certificate(certificate, reports, language, style=style, names=names, hints=hints)]
     if removed_disasters:
         removal = f"✗ {languages.translated(output.removed_disasters_message(removed_disasters), language)}"
-        print(*Answer(removal).format(style), sep="\n")
-    command_result.publish(summarize_certificate(certificate, removed_disasters, settings.reports_dir, names))
+        lines += Answer(removal).format(style)
+        status = ExitStatus.FAILED if status is ExitStatus.GOOD else status
+    summary = summarize_certificate(certificate, removed_disasters, reports, names)
+    return Conclusion(status, "\n".join(lines), summary, signed=(files.render(certificate, reports, language), key))
 
 
 def _select_disasters(arguments: argparse.Namespace, drill: LoadedDrill) -> list[DisasterName]:

@@ -77,7 +77,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         conflicts += filter(os.path.lexists, [SERVICE_DRILL_FILE])
         lines = [message("{file} already exists. Remove it to start again.", file=each) for each in conflicts]
         raise UsageProblem(message("{lines:lines}", lines=lines))
-    backup, restore = getattr(arguments, "backup", None), getattr(arguments, "restore", None)
+    backup, restore = arguments.backup, arguments.restore
     if (backup is None) != (restore is None):
         raise UsageProblem(message("Give both --backup and --restore, or neither."))
     draft = _build_draft(arguments)  # the content of the new drill, with notes and problems for the user
@@ -144,11 +144,11 @@ def _describe_next_step(file: str) -> Message:
 
 
 def _build_draft(arguments: argparse.Namespace) -> Draft:
-    positional_files = (arguments.compose, *getattr(arguments, "more", ()))
+    positional_files = (arguments.compose, *arguments.more)
     files_per_stack = [[Path(each)] for each in positional_files if each]
-    if compose_files := getattr(arguments, "compose_file", None):
+    if compose_files := arguments.compose_file:
         files_per_stack.append(compose_files)  # the -c files form one stack: a Compose file and its overrides
-    names = getattr(arguments, "stack_name", ())
+    names = arguments.stack_name
     if names and arguments.from_context:
         raise UsageProblem(message("With --from-context, the stacks keep their names. Remove --stack-name."))
     if names and not len(names) == len(set(names)) == max(len(files_per_stack), 1):

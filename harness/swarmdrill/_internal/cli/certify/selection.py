@@ -17,7 +17,7 @@ def select_faults(
     arguments: argparse.Namespace, drill: Drill, managers: int = MIN_MANAGERS_FOR_ELECTION
 ) -> list[Fault]:
     """Return the faults that --fault names, else those in drill.yaml. With only --disaster, return none."""
-    names = getattr(arguments, "fault", ())
+    names = arguments.fault
     if unknown := [each for each in names if each not in (*Fault, ALL_FAULTS)]:
         choices = [*map(str, Fault), ALL_FAULTS]
         raise UsageProblem(message("--fault {name}: choose from {choices:,}", name=unknown[0], choices=choices))
@@ -34,7 +34,7 @@ def require_possible_faults(arguments: argparse.Namespace, drill: LoadedDrill, m
     """Raise UsageProblem for an invalid --fault, or for a change of leader in a lab that cannot elect another."""
     if Fault.LEADER_CHANGED in select_faults(arguments, drill.spec, managers) and managers < MIN_MANAGERS_FOR_ELECTION:
         problem = message("{disaster} needs three managers or more", disaster=Fault.LEADER_CHANGED.value)
-        raise UsageProblem(problem) if getattr(arguments, "fault", ()) else drill.file.error_at(("faults",), problem)
+        raise UsageProblem(problem) if arguments.fault else drill.file.error_at(("faults",), problem)
 
 
 def warn_of_skipped_faults(faults: Sequence[Fault], drill: Drill) -> Iterator[Message]:
@@ -53,4 +53,4 @@ def warn_of_skipped_faults(faults: Sequence[Fault], drill: Drill) -> Iterator[Me
 
 
 def has_only_faults(arguments: argparse.Namespace) -> bool:
-    return bool(getattr(arguments, "fault", ())) and not arguments.disaster
+    return bool(arguments.fault) and not arguments.disaster

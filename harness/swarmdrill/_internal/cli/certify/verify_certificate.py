@@ -13,16 +13,17 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message, message_from_error
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.option_types import add_option, add_path
-from swarmdrill._internal.commands.certify.certificate import default_key, files
+from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.judge import recording
-from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports import signature, signing_keys
+from swarmdrill._internal.reports.signed_results import SIGNATURE_SUFFIX
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_option(parser, "--reports-dir", "DIR", message("reports directory of `certify` (default reports)"))
     envelope_help = message(
         "the signed certificate, or the directory that it is in (default: {envelope} in the reports)",
-        envelope=files.ENVELOPE_FILE,
+        envelope=files.FILES.envelope_file,
     )
     add_path(parser, "envelope", None, envelope_help, nargs="?")
     add_path(parser, "--key", "FILE", message("public key (default: the one in the work directory)"))
@@ -31,12 +32,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print what was signed. Fail if the certificate was changed or signed with another key."""
     envelope = Path(arguments.envelope or settings.reports_dir)
-    envelope = envelope / files.ENVELOPE_FILE if envelope.is_dir() else envelope
+    envelope = envelope / files.FILES.envelope_file if envelope.is_dir() else envelope
     try:
         content = envelope.read_bytes()
     except OSError as problem:
         raise UsageProblem(message("{file} cannot be read: {why}", file=envelope, why=problem.strerror or "")) from None
-    key = signature.read_public_key(Path(arguments.key or default_key.find_public_key(settings)))
+    key = signature.read_public_key(Path(arguments.key or signing_keys.find_public_key(settings)))
     try:
         statement = signature.verify_envelope(content, key)
         verified_names = _verify_report_files(envelope, statement)
@@ -69,8 +70,8 @@ def _verify_report_files(envelope: Path, statement: signature.Statement) -> list
     names = []
     for signed_name, digest in statement.digests.items():
         # Archived certificates are renamed with their files, so look for the envelope's name with the file's suffix.
-        file = envelope.with_name(envelope.name.removesuffix(files.SIGNATURE_SUFFIX) + Path(signed_name).suffix)
-        if not envelope.name.endswith(files.SIGNATURE_SUFFIX) or not file.exists():
+        file = envelope.with_name(envelope.name.removesuffix(SIGNATURE_SUFFIX) + Path(signed_name).suffix)
+        if not envelope.name.endswith(SIGNATURE_SUFFIX) or not file.exists():
             continue
         if hashlib.sha256(file.read_bytes()).hexdigest() != digest:
             raise signature.NotAuthentic(message("{file} has changed since it was signed", file=file))

@@ -13,7 +13,7 @@ from pathlib import Path
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.errors import UsageProblem
-from swarmdrill._internal.base.settings import Settings, ini_lookup, process_environment
+from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.cli import batches, shared_options
 from swarmdrill._internal.cli.certify import certify
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings
@@ -89,7 +89,7 @@ class JobRequirements:
         arguments = self._arguments
         if self._command == "upgrade":
             with suppress(UsageProblem, OSError):
-                yield load_upgrade_drill(arguments, Settings.read(vars(arguments), ini_lookup()))
+                yield load_upgrade_drill(arguments)
             return
         paths = [arguments.drill] if self._command == "verify" else (arguments.drills or [certify.DEFAULT_DRILL_FILE])
         for path in filter(None, paths):  # `verify` may have no --drill

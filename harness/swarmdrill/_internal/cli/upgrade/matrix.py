@@ -40,7 +40,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 def _build_jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[BatchJob]:
     """Yield one job per seed for the upgrade from `arguments.before` (--from) to `arguments.after` (--to)."""
     versions = options.resolve_engines(arguments, settings)
-    drill = options.load_upgrade_drill(arguments, settings)
+    drill = options.load_upgrade_drill(arguments)
     lab_settings = replace(derive_settings(drill, arguments, engine=versions[0]), engine=versions[0])
     swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(versions) - 1)
     request = options.build_request(arguments, versions, swarm_size)

@@ -51,7 +51,7 @@ def _choose_next_step(
     sources = _rebuild_options(arguments, stack="--stack", backup="--backup", check_context="--check-context")
     other_options = _rebuild_options(arguments, daemon_json="--daemon-json", api_client="--api-client")
     other_options += _rebuild_options(arguments, rules="--rules", unlock_key_file="--unlock-key-file")
-    if vars(arguments).get("ask_unlock_key"):
+    if arguments.ask_unlock_key:
         other_options.append("--ask-unlock-key")
     if status is ExitStatus.FAILED:
         return message("Next, fix these problems and check again:"), [*current, *target, *sources, *other_options]
@@ -68,7 +68,7 @@ def _choose_next_step(
     if current:
         instruction = message("Next, rehearse the upgrade in a lab:")
     start = _rebuild_options(arguments, current="--from") or [f"--from={_UNKNOWN_VERSION}"]
-    lab_options = ["--isolate", "--registry"] if vars(arguments).get("stack") else []
+    lab_options = ["--isolate", "--registry"] if arguments.stack else []
     return instruction, [*start, *target, *sources, *lab_options, *other_options]
 
 

@@ -69,11 +69,11 @@ def build_request(
         max_outage=max_outage,
         max_failed=arguments.max_failed,
         daemon_json=read_daemon_json(arguments),
-        allow_failing=tuple(getattr(arguments, "allow_failing", ())),
+        allow_failing=tuple(arguments.allow_failing),
     )
 
 
-def load_upgrade_drill(arguments: argparse.Namespace, settings: Settings) -> LoadedDrill:  # noqa: ARG001  (released)
+def load_upgrade_drill(arguments: argparse.Namespace) -> LoadedDrill:
     """Return the user's drill, one made from the user's Compose file, or the default one. Raises UsageProblem."""
     drill = _select_drill(arguments)
     if not vars(arguments).get("isolate"):
@@ -87,10 +87,10 @@ def _select_drill(arguments: argparse.Namespace) -> LoadedDrill:
         raise UsageProblem(message("use --drill or --stack, not both"))
     if arguments.http_port and not arguments.stack:
         raise UsageProblem(message("--http-port requires --stack; a drill file defines its own probes"))
-    if vars(arguments).get("from_backup"):
+    if arguments.from_backup:
         return read_built_in_drill()
     if arguments.drill:
-        limits = (vars(arguments).get(each) for each in ("max_outage", "max_failed"))
+        limits = (arguments.max_outage, arguments.max_failed)
         return read_user_drill(Path(arguments.drill), has_request_limits=any(each is not None for each in limits))
     if not arguments.stack:
         return read_drill(WORKLOAD_DIRECTORY / "drill.yaml")

@@ -79,7 +79,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     status = exit_status(results)
     lines = [
         *format_answer(results, target_version),
-        *format_checks(results, show_passed=vars(arguments).get("verbose", False)),
+        *format_checks(results, show_passed=arguments.verbose),
         *format_next_step(arguments, status, target_version, find_advised_version(results)),
     ]
     print(*lines, sep="\n")
@@ -97,7 +97,7 @@ def run_checks(
     """Check the given inputs and `extra_swarms` for each target in turn. `current_version` is --from, if given."""
     daemon_text = read_daemon_json(arguments)
     api_clients = arguments.api_client  # programs that use Docker's API, such as traefik=1.24
-    rule_files = getattr(arguments, "rules", ())
+    rule_files = arguments.rules
     if not target_versions and (daemon_text or api_clients or rule_files):
         raise UsageProblem(message("--daemon-json, --api-client and --rules require --to=VERSION"))
     stated_version = _parse_current(arguments)
@@ -150,7 +150,7 @@ def run_checks(
 
 def _parse_current(arguments: argparse.Namespace) -> str:
     """Return the numbers of --current; empty without it. Raises UsageProblem unless it is one exact version."""
-    stated = vars(arguments).get("current")
+    stated = arguments.current
     if stated is None:
         return ""
     version = _VERSION.fullmatch(stated)
@@ -189,7 +189,7 @@ def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
         if errors:
             raise errors[0]
         yield read_backups(directories, keys)
-    if stack := getattr(arguments, "stack", None):
+    if stack := arguments.stack:
         from swarmdrill._internal.commands.upgrade.preflight.sources.stack import read_stack
 
         yield read_stack(Path(stack), process_environment())
@@ -226,7 +226,7 @@ def validate_inputs(arguments: argparse.Namespace) -> None:
 
 def reject_piped_backups(arguments: argparse.Namespace) -> None:
     """Raise UsageProblem if a backup is a pipe, which only the first of several rehearsals could read."""
-    for path in (*arguments.backup, *(vars(arguments).get("from_backup") or ())):
+    for path in (*arguments.backup, *(arguments.from_backup or ())):
         if path == STDIN or path.is_fifo():
             text = message("{path} is a pipe, but each rehearsal reads the backup again. Save it to a file.", path=path)
             raise UsageProblem(text)

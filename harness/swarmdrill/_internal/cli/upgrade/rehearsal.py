@@ -15,13 +15,12 @@ from swarmdrill._internal.cli.added_results import add_skipped_cases
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, prepare_stacks
 from swarmdrill._internal.cli.certify.inputs import check_inputs
 from swarmdrill._internal.cli.certify.storage_prompt import confirm_test_storage
+from swarmdrill._internal.cli.command_run import Conclusion, Ending
 from swarmdrill._internal.cli.engine_match import describe_substitute_build
 from swarmdrill._internal.cli.private_names import deliver_names
 from swarmdrill._internal.cli.upgrade import builds, from_backup, matrix, options, preflight, trials, user_drill
 from swarmdrill._internal.cli.upgrade.trials import EXIT_STATUS_BY_DECISION
 from swarmdrill._internal.cli.upgrade.verdict_summary import summarize_plan
-from swarmdrill._internal.commands.certify.certificate import files
-from swarmdrill._internal.commands.certify.certificate.default_key import find_key_directory
 from swarmdrill._internal.commands.upgrade.decision import RunMetadata, build_outcome, decide
 from swarmdrill._internal.commands.upgrade.failure_risks import with_deployed_names
 from swarmdrill._internal.commands.upgrade.job import UpgradeJob, UpgradePlan, UpgradeResults
@@ -35,6 +34,7 @@ from swarmdrill._internal.judge.recording import Recording, write_recordings
 from swarmdrill._internal.lab.machines import daemon_json, registry
 from swarmdrill._internal.lab.machines.build import releases
 from swarmdrill._internal.pipeline.job import Job
+from swarmdrill._internal.reports import signing_keys
 from swarmdrill._internal.reports.answer import Style
 from swarmdrill._internal.reports.shards import batch
 from swarmdrill._internal.request.declared import DeclaredData
@@ -42,17 +42,14 @@ from swarmdrill._internal.request.declared import DeclaredData
 SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "upgrade.py"
 
 
-def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+def run(arguments: argparse.Namespace, settings: Settings, previous_digest: str) -> Ending:
     """Validate the request, print the plan, run the preflight checks and rehearse the upgrade.
 
     A matrix (several pairs of versions) and --trials (repeated rehearsals) are passed on to `matrix` and `trials`.
     --plan stops after printing the plan. `arguments.before` is --from, and `arguments.after` is --to.
     Three options are filled in on `arguments` itself, because later steps read them from there.
     """
-    # Remove the previous decision first, so that a rejected request cannot leave it behind.
-    previous_digest = ""
     if not arguments.plan:
-        previous_digest = page.remove_previous_report(settings.reports_dir)
         batch.remove_last_batch(settings.reports_dir)
     preflight.validate_inputs(arguments)
     is_matrix = arguments.pair or settings.shard or settings.profile
@@ -67,7 +64,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
     versions = options.resolve_engines(arguments, settings)
     start_version, target_versions = versions[0], versions[1:]  # the targets are --via and --to
-    drill = options.load_upgrade_drill(arguments, settings)  # `drill.spec` is the parsed drill.yaml
+    drill = options.load_upgrade_drill(arguments)
     arguments.publish_as_host |= drill.spec.lab.publish_as_host  # fill in --publish-as-host from the drill file
     # `settings` lacks the drill file's `lab:` section. `lab_settings` includes it, and is used from here on.
     drill_settings = derive_settings(drill, arguments, engine=start_version)  # `engine` overrides the drill file's
@@ -118,7 +115,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     file_by_stack = {name: stack.file.path.name for name, stack in stacks.items()}
     checks = [with_deployed_names(each, file_by_stack) for each in checks]
     results.checks = checks if arguments.backup or swarm_copy else [*checks, missing_backup_check()]
-    signing_key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
+    signing_key = signing_keys.choose_key(arguments.key, lab_settings)
     upgrade_job = UpgradeJob(drill, stacks, results, as_host=arguments.publish_as_host)
     return _rehearse(arguments, upgrade_job, lab_settings, signing_key, previous_digest)
 
@@ -133,13 +130,13 @@ def _describe_substitute_builds(arguments: argparse.Namespace, lab_versions: Seq
 
 def _rehearse(
     arguments: argparse.Namespace, upgrade: UpgradeJob, settings: Settings, signing_key: Path, previous_digest: str
-) -> ExitStatus:
-    """Run the lab, then write and print the signed decision. `previous_digest` identifies the replaced report.
+) -> Ending:
+    """Run the lab, and return the decision. `previous_digest` identifies the replaced report.
 
     There are two cases without a report. If the upgrade could not start and no preflight check failed, raise
     UsageProblem. If pytest was interrupted or rejected the request, and no start error is known, return its status.
     """
-    inputs = check_inputs(upgrade.drill, upgrade.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
+    inputs = check_inputs(upgrade.drill, upgrade.stacks, settings, is_quiet=arguments.quiet)
     started = time.monotonic()
     job = Job[UpgradeJob, UpgradeResults](upgrade)  # carries `upgrade` into a pytest session, and its results back
     pytest_status = launcher.run_job(job, SCENARIO, settings, arguments)
@@ -178,20 +175,19 @@ def _rehearse(
     seconds = time.monotonic() - started
     metadata = RunMetadata(lab_facts, command_line, seconds, engines, digests, previous_digest, observations_digest)
     report = build_outcome(results, decide(results, unknown_cause), metadata)
-    page.write_report(report, settings.reports_dir, signing_key)
     add_skipped_cases(report.missing_proof, settings)
-    _print_decision(report, settings.reports_dir, deliver_names(job.private_names, arguments, settings))
-    return EXIT_STATUS_BY_DECISION[report.verdict]
+    return _conclude(report, settings.reports_dir, signing_key, deliver_names(job.private_names, arguments, settings))
 
 
-def _print_decision(outcome: UpgradeOutcome, reports_dir: Path, names: Sequence[str] = ()) -> None:
-    """Print the decision, and publish it for `--json`, `--quiet` and the job summary."""
+def _conclude(outcome: UpgradeOutcome, reports_dir: Path, signing_key: Path, names: Sequence[str] = ()) -> Conclusion:
     text = "\n".join(map(localized, page.terminal_summary(outcome, reports_dir)))
-    print(*page.terminal_summary(outcome, reports_dir, Style.of_stdout(), names), sep="\n")
+    terminal_text = "\n".join(page.terminal_summary(outcome, reports_dir, Style.of_stdout(), names))
     verdict = message("{what}: {why}", what=page.verdict_line(outcome), why=outcome.name)
     answer = page.answer_with_files(outcome, reports_dir, names)
     json_text = UPGRADE_ADAPTER.dump_json(outcome, indent=2).decode()
-    command_result.publish(command_result.CommandResult(verdict, (), json_text, text, [answer]))
+    result = command_result.CommandResult(verdict, (), json_text, text, [answer])
+    status = EXIT_STATUS_BY_DECISION[outcome.verdict]
+    return Conclusion(status, terminal_text, result, signed=(page.render_report(outcome), signing_key))
 
 
 def _describe_lab(settings: Settings) -> dict[str, str]:

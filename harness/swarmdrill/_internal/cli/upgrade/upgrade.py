@@ -1,11 +1,12 @@
 """Check or rehearse a Docker upgrade (`swarmdrill upgrade`)."""
 
 import argparse
+from functools import partial
 
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.cli import command_result
+from swarmdrill._internal.cli.command_run import run_command
 from swarmdrill._internal.cli.upgrade import flags, preflight
 
 add_arguments = flags.add_arguments
@@ -13,22 +14,30 @@ add_arguments = flags.add_arguments
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Rehearse the upgrade in a lab, or only run the preflight checks if no option (such as --from) needs a lab."""
-    with command_result.publishing_errors(), command_result.printing_only_the_result(arguments, settings):
-        return _check_or_rehearse(arguments, settings)
+    if arguments.current is not None or _is_offline_check(arguments, settings):
+        return run_command(lambda _: _check_offline(arguments, settings), arguments, settings)
+    # Importing these takes longer than the offline checks.
+    from swarmdrill._internal.cli.upgrade import rehearsal  # noqa: PLC0415
+    from swarmdrill._internal.commands.upgrade.report import page  # noqa: PLC0415
+
+    rehearse = partial(rehearsal.run, arguments, settings)
+    return run_command(rehearse, arguments, settings, replaces=None if arguments.plan else page.FILES)
 
 
-def _check_or_rehearse(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    from_version, to_version = arguments.before, arguments.after
+def _is_offline_check(arguments: argparse.Namespace, settings: Settings) -> bool:
     has_check_input = arguments.check_context or arguments.backup or arguments.daemon_json or arguments.api_client
-    has_stack_to_check = arguments.stack and to_version and not (settings.shard or settings.profile)
-    has_rehearsal_input = any(vars(arguments).get(name) for name in ("pair", "from_backup", "images", "latest"))
-    has_current = vars(arguments).get("current") is not None
-    if has_current and (from_version is not None or has_rehearsal_input or not to_version):
+    has_stack_to_check = arguments.stack and arguments.after and not (settings.shard or settings.profile)
+    return bool(has_check_input or has_stack_to_check) and not _has_rehearsal_input(arguments)
+
+
+def _has_rehearsal_input(arguments: argparse.Namespace) -> bool:
+    has_start_version = arguments.before is not None  # --from
+    return bool(has_start_version or arguments.pair or arguments.from_backup or arguments.images or arguments.latest)
+
+
+def _check_offline(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    if arguments.current is not None and (_has_rehearsal_input(arguments) or not arguments.after):
         raise UsageProblem(
             message("--current requires --to, and is only for the offline check. A rehearsal uses --from.")
         )
-    if from_version is None and not has_rehearsal_input and (has_check_input or has_stack_to_check or has_current):
-        return preflight.run(arguments, settings)
-    from swarmdrill._internal.cli.upgrade import rehearsal  # noqa: PLC0415  (importing it takes longer than the checks)
-
-    return rehearsal.run(arguments, settings)
+    return preflight.run(arguments, settings)

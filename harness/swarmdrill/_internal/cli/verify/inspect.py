@@ -10,7 +10,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from swarmdrill._internal.backup.inspector.backup_set import BackupSet, assess_backup_set
+from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set
 from swarmdrill._internal.backup.inspector.findings import Finding, Weight
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect, read_changes, state_at
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
@@ -20,6 +20,7 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path
 from swarmdrill._internal.cli.verify import formatting, unlock
+from swarmdrill._internal.cli.verify.exit_rule import judge_files
 from swarmdrill._internal.cli.verify.reading import (
     add_exclude_option,
     add_latest_option,
@@ -57,7 +58,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     backups = [inspect(directory, now, unlock_keys=keys) for directory in directories]
     backup_set = assess_backup_set(list(zip(directories, backups, strict=True)), keys)  # how they fit together
     violations = [*find_violations(backups, backup_set, now)]
-    status = _exit_status(backups, backup_set, read_errors, violations)
+    status = judge_files(backups, backup_set, read_errors, violations)
     is_good = status is ExitStatus.GOOD
     problems = [*violations, *(problem.message for problem in read_errors)]
     displayed = backups
@@ -84,25 +85,6 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
             problems += [message("{backup}: {what}", backup=backup.name, what=what) for what in backup.fatal]
     formatting.print_lines((f"✗ {localized(problem)}" for problem in problems), sys.stderr)
     return status
-
-
-def _exit_status(
-    backups: Sequence[Inspection],
-    backup_set: BackupSet | None,
-    read_errors: Sequence[UsageProblem],
-    violations: Sequence[Message],
-) -> ExitStatus:
-    """Return FAILED only for a bad backup, and BAD_REQUEST if the backups could not be judged, as `verify` does."""
-    if is_only_unread(read_errors) or (backup_set and not backup_set.is_one_per_manager):
-        return ExitStatus.BAD_REQUEST
-    is_bad_set = backup_set and (backup_set.has_diverged or backup_set.lacks_locked_quorum)
-    if read_errors or is_bad_set or not all(each.is_good for each in backups):
-        return ExitStatus.FAILED
-    if not violations:
-        return ExitStatus.GOOD
-    from swarmdrill._internal.backup.inspector.policy import is_unchecked  # noqa: PLC0415  (it loads pydantic)
-
-    return ExitStatus.BAD_REQUEST if all(map(is_unchecked, violations)) else ExitStatus.FAILED
 
 
 def _rewind_to_entry(

@@ -1,4 +1,4 @@
-"""Publish the verdict of `swarmdrill verify` and its reasons in the job summary of GitHub Actions."""
+"""Summarize the verdict of `swarmdrill verify` for `--json` and the job summary of GitHub Actions."""
 
 from collections.abc import Iterable, Sequence
 
@@ -17,14 +17,15 @@ _HEADINGS = {
 }
 
 
-def publish_verification(
+def summarize_verification(
     verdict: BackupVerdict,
+    json_text: str,
     rows: Iterable[AnswerRow],
     terminal_lines: Iterable[str] = (),
     *,
     heading: Message | None = None,
     missing: Sequence[MissingProof] = (),
-) -> None:
+) -> command_result.CommandResult:
     line = qualify_headline(heading or _HEADINGS[verdict], missing, has_failed=verdict is BackupVerdict.FAILED)
     details = "\n".join(map(localized, terminal_lines))
-    command_result.publish(command_result.CommandResult(line, details=details, answers=[Answer("", [*rows])]))
+    return command_result.CommandResult(line, json_text=json_text, details=details, answers=[Answer("", [*rows])])

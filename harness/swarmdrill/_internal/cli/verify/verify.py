@@ -5,8 +5,10 @@ import dataclasses
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 
+from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set
 from swarmdrill._internal.backup.inspector.findings import Weight
 from swarmdrill._internal.backup.inspector.inspection import Inspection
 from swarmdrill._internal.backup.inspector.policy import MAX_POLICY_HOURS, Policy, find_policy_violations
@@ -14,18 +16,20 @@ from swarmdrill._internal.backup.inspector.source import STDIN
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import Message, message, message_from_error
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.cli import command_result
+from swarmdrill._internal.cli.command_run import Conclusion, NoVerdict, run_command
 from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.engine_match import EngineMatch, match_engine
 from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
 from swarmdrill._internal.cli.verify import formatting, policy_check, unlock
+from swarmdrill._internal.cli.verify.exit_rule import judge_files
+from swarmdrill._internal.cli.verify.metrics_option import require_metrics_directory
 from swarmdrill._internal.cli.verify.reading import (
     add_exclude_option,
     add_latest_option,
     is_only_unread,
     read_backup_arguments,
 )
-from swarmdrill._internal.cli.verify.verdict_summary import publish_verification
+from swarmdrill._internal.cli.verify.verdict_summary import summarize_verification
 from swarmdrill._internal.commands.verify.plan import (
     MissingUnlockKey,
     RestorePlan,
@@ -78,44 +82,51 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_path(parser, "--drill", "FILE", message("restore the data too, with the restore steps of this drill file"))
     add_repeatable(parser, "--env", "NAME", message("with --drill: give the steps this variable from the environment"))
     add_path(parser, "--key", "FILE", message("with --drill: private signing key (see `keygen`)"))
+    parser.set_defaults(quiet=False)
 
 
-@command_result.publishing_errors()
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    started = time.monotonic()
-    now = datetime.now(UTC)
-    if arguments.metrics and not arguments.metrics.parent.is_dir():
-        raise UsageProblem(message("{path} does not exist", path=arguments.metrics.parent))
-    if getattr(arguments, "drill", None):
+    if arguments.drill:
         from swarmdrill._internal.cli.verify import verify_drill  # noqa: PLC0415  (it loads the lab)
 
         return verify_drill.run(arguments, settings)
-    drill_options = [f"--{name}" for name in ("env", "key") if getattr(arguments, name, None)]
-    if drill_options:
+    now = datetime.now(UTC)
+    prepare = partial(_prepare, arguments, now)
+    return run_command(lambda _: _conclude(arguments, settings, now), arguments, settings, prepare=prepare)
+
+
+def _prepare(arguments: argparse.Namespace, now: datetime) -> None:
+    """Check the options, and withdraw the earlier verdict from the metrics, however this run may end."""
+    require_metrics_directory(arguments)
+    if drill_options := [f"--{name}" for name in ("env", "key") if getattr(arguments, name)]:
         raise UsageProblem(message("{options:,} can be used only with --drill", options=drill_options))
-    # This placeholder goes into the metrics if `_verify` raises before it has a result. `looked` is the check's time.
-    result = Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine="")
+    _write_metrics(Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine=""), arguments.metrics)
+
+
+def _conclude(arguments: argparse.Namespace, settings: Settings, now: datetime) -> Conclusion | NoVerdict:
+    started = time.monotonic()
+    error = None
     try:
         result, status = _verify(arguments, settings, now)
-        result = dataclasses.replace(result, seconds=round(time.monotonic() - started, 1))
-        if arguments.json:
-            print(VERIFICATION_ADAPTER.dump_json(result, indent=2).decode())
-        else:
-            print(*format_result(result, Style.of_stdout()), sep="\n")
-        heading = describe_pass(result) if result.good else None
-        publish_verification(result.verdict, answer_rows(result), format_result(result), heading=heading)
     except _NoVerdict as no_verdict:
-        result = dataclasses.replace(no_verdict.verification, seconds=round(time.monotonic() - started, 1))
-        if arguments.json:
-            print(VERIFICATION_ADAPTER.dump_json(result, indent=2).decode())
-        raise no_verdict.cause from None
-    finally:
-        # Write the metrics even after a bad request, or the verdict of an earlier run would stay.
-        if arguments.metrics:
-            from swarmdrill._internal.commands.verify import metrics  # noqa: PLC0415  (it loads prometheus-client)
+        result, error = no_verdict.verification, no_verdict.cause
+    result = dataclasses.replace(result, seconds=round(time.monotonic() - started, 1))
+    json_text = VERIFICATION_ADAPTER.dump_json(result, indent=2).decode()
+    write_metrics = partial(_write_metrics, result, arguments.metrics)
+    if error:
+        return NoVerdict(error, json_text, write_metrics)
+    heading = describe_pass(result) if result.good else None
+    rows, lines = answer_rows(result), format_result(result)
+    summary = summarize_verification(result.verdict, json_text, rows, lines, heading=heading)
+    text = "" if arguments.json else "\n".join(format_result(result, Style.of_stdout()))
+    return Conclusion(status, text, summary, write_metrics=write_metrics)
 
-            metrics.write(result, arguments.metrics)
-    return status
+
+def _write_metrics(result: Verification, file: Path | None) -> None:
+    if file:
+        from swarmdrill._internal.commands.verify import metrics  # noqa: PLC0415  (it loads prometheus-client)
+
+        metrics.write(result, file)
 
 
 def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) -> tuple[Verification, ExitStatus]:
@@ -145,13 +156,16 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
             raise
         restore_plan = None  # a damaged archive fails with any key
     if restore_plan is None:  # nothing can be restored
-        return dataclasses.replace(failed_result, problems=tuple(problems)), ExitStatus.FAILED
+        backup_set = assess_backup_set(list(zip(files, backups, strict=True)), keys)
+        status = judge_files(backups, backup_set, read_errors, problems)
+        return dataclasses.replace(failed_result, problems=tuple(problems)), status
     findings = [*_as_reasons(Cause.INCOMPLETE_BACKUP, problems), *_check_files(arguments, backups, restore_plan, now)]
+    status = judge_files(backups, restore_plan.backup_set, read_errors, [finding.text for finding in findings])
     engine = _choose_engine(arguments, settings, restore_plan)
     newest_backup = max(backups, key=lambda each: each.state.index if each.state else 0)  # by Raft log index
     result = dataclasses.replace(
         failed_result,
-        verdict=BackupVerdict.from_findings(findings),
+        verdict=BackupVerdict.GOOD if status is ExitStatus.GOOD else BackupVerdict.FAILED,
         engine=engine.name,
         problems=tuple(each.text for each in findings),
         notes=tuple(_report_notes(restore_plan, backups, engine, now)),
@@ -159,7 +173,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
         newer_archives=tuple(newer_archives),
     )
     if arguments.offline:
-        return result, result.verdict.exit_status
+        return result, status
     from swarmdrill._internal.cli.verify.verify_in_lab import restore  # noqa: PLC0415  (--offline needs no pytest)
 
     try:

@@ -18,14 +18,14 @@ from swarmdrill._internal.cli.added_results import add_skipped_cases
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, with_drill_options
 from swarmdrill._internal.cli.certify.inputs import InputDigests
+from swarmdrill._internal.cli.command_run import Conclusion, run_command
 from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.engine_choice import with_custom_engine
 from swarmdrill._internal.cli.hangup import interrupting_on_hangup
 from swarmdrill._internal.cli.verify import unlock
-from swarmdrill._internal.cli.verify.verdict_summary import publish_verification
+from swarmdrill._internal.cli.verify.metrics_option import require_metrics_directory
+from swarmdrill._internal.cli.verify.verdict_summary import summarize_verification
 from swarmdrill._internal.cli.verify.verify_in_lab import find_image_archives, single_use_settings
-from swarmdrill._internal.commands.certify.certificate.default_key import find_key_directory
-from swarmdrill._internal.commands.certify.certificate.files import ensure_signing_key
 from swarmdrill._internal.commands.verify import metrics
 from swarmdrill._internal.commands.verify.drill import ages, dumps, layout, report, request
 from swarmdrill._internal.commands.verify.drill.disk_space import describe_shortage
@@ -44,10 +44,11 @@ from swarmdrill._internal.commands.verify.drill.series import BackupFile, DataNa
 from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE, write_recordings
+from swarmdrill._internal.judge.recording import write_recordings
 from swarmdrill._internal.pipeline.job import Job
-from swarmdrill._internal.reports import owned_files
+from swarmdrill._internal.reports import signing_keys
 from swarmdrill._internal.reports.answer import Style
+from swarmdrill._internal.reports.signed_results import Documents
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.doubtful_values import find_doubtful_values
 from swarmdrill._internal.request.drill_file import LoadedDrill, read_drill
@@ -62,30 +63,40 @@ _RestoreJob = Job[request.RealBackupRequest, RealBackupOutcome]
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Restore the backup in an isolated lab, and sign and print the result."""
-    started = time.monotonic()
-    result = DrillVerification(issued=datetime.now(UTC), backup=str(arguments.backups[0]))
+    blank = DrillVerification(issued=datetime.now(UTC), backup=str(arguments.backups[0]))
+    prepare = partial(_prepare, arguments, settings, blank)
+    return run_command(
+        lambda _: _conclude(arguments, settings, blank), arguments, settings, replaces=report.FILES, prepare=prepare
+    )
+
+
+def _prepare(arguments: argparse.Namespace, settings: Settings, blank: DrillVerification) -> None:
+    """Check the output paths, and withdraw the earlier verdict from the metrics, however this run may end."""
+    require_metrics_directory(arguments)
     _require_outside_backup(arguments, settings)
-    try:
-        # Remove the previous result first, so that a failed run cannot leave it behind.
-        result_files = (report.RESULT_FILE, report.ENVELOPE_FILE, OBSERVATIONS_FILE)
-        owned_files.remove_documents(settings.reports_dir, result_files)
-        _check_arguments(arguments)
-        prepare_state_directory(settings.state_dir)
-        key = ensure_signing_key(arguments.key, find_key_directory(settings))
-        finished = replace(_verify(arguments, result), seconds=round(time.monotonic() - started, 1))
-        report.write_signed(finished, settings.reports_dir, key)
-        result = finished  # only now, so that the metrics never show a verdict that was not signed
-    finally:
-        # Write the metrics even after a bad request, or the verdict of an earlier run would stay.
-        if arguments.metrics:
-            metrics.write_for_drill(result, arguments.metrics)
+    _write_metrics(blank, arguments.metrics)
+
+
+def _conclude(arguments: argparse.Namespace, settings: Settings, blank: DrillVerification) -> Conclusion:
+    started = time.monotonic()
+    _check_arguments(arguments)
+    prepare_state_directory(settings.state_dir)
+    key = signing_keys.choose_key(arguments.key, settings)
+    result = replace(_verify(arguments, blank), seconds=round(time.monotonic() - started, 1))
     add_skipped_cases(result.missing_proof, settings)
-    if arguments.json:
-        print(result.to_json().decode(), end="")
-    else:
-        print(*report.format_result(result, settings.reports_dir, Style.of_stdout()), sep="\n")
-    publish_verification(result.verdict, report.answer_rows(result, settings.reports_dir), missing=result.missing_proof)
-    return result.verdict.exit_status
+    content, rows = result.to_json(), report.answer_rows(result, settings.reports_dir)
+    return Conclusion(
+        result.verdict.exit_status,
+        "" if arguments.json else "\n".join(report.format_result(result, settings.reports_dir, Style.of_stdout())),
+        summarize_verification(result.verdict, content.decode().rstrip(), rows, missing=result.missing_proof),
+        signed=(Documents(report.FILES, {report.RESULT_FILE: content}), key),
+        write_metrics=partial(_write_metrics, result, arguments.metrics),
+    )
+
+
+def _write_metrics(result: DrillVerification, file: Path | None) -> None:
+    if file:
+        metrics.write_for_drill(result, file)
 
 
 def _require_outside_backup(arguments: argparse.Namespace, settings: Settings) -> None:

@@ -5,7 +5,7 @@ import shlex
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property, partial
+from functools import partial
 from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.base import programs, trace
@@ -71,17 +71,8 @@ class DockerInstaller:
     prepare_replacement: Callable[[Machine], None] | None = None  # configures a new node while its Docker is stopped
     image_tracker: ImageTracker | None = None  # reloads the images that an engine change makes a node lose
     build_of: Callable[[str], str] = str  # the release whose packages to install for an engine
-
-    # These two are not fields, because a released subclass does not call this class's `__init__`.
-    @cached_property
-    def runtimes(self) -> dict[str, str]:
-        """The containerd and runc that ran, by release."""
-        return {}
-
-    @cached_property
-    def rejoined(self) -> dict[str, str]:
-        """The new id of each node that the user's steps made rejoin."""
-        return {}
+    runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
+    rejoined: dict[str, str] = field(default_factory=dict)  # the new id of each node that the user's steps made rejoin
 
     @property
     def cluster(self) -> Cluster:

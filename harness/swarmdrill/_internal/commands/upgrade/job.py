@@ -26,7 +26,6 @@ from swarmdrill._internal.members.upgrade import LEADERLESS_SECONDS
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.drill_file import LoadedDrill
 
-PLUGIN_NAME = "swarmdrill-upgrade"  # of the pytest plugin that holds an `UpgradeJob`
 QUORUM_LOSS_SECONDS = 10  # a leader steps down after ten ticks without a quorum; a shorter outage is a slow response
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.errors import LabBroken, UsageProblem
+from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.commands.verify.comparison import ISOLATION_FAULTS, compare_objects, list_manager_objects
 from swarmdrill._internal.commands.verify.images import LabImages, image_name, load_images, unpin_image_digest
@@ -36,7 +36,6 @@ from swarmdrill._internal.lab.swarm.replies import Reply
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import wait_for_recovery
 
-PLUGIN_NAME = "swarmdrill-backup"  # the pytest plugin that holds the request, which is never written anywhere
 COPY_SECONDS = 300
 # A Raft log segment is preallocated with 64 MB, nearly all of it zeros. tar writes them out despite `--sparse`.
 _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
@@ -44,14 +43,12 @@ _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directo
 
 @dataclass
 class VerifyJob:
-    """The input and output of a `verify` run in a lab."""
+    """The input of a `verify` run in a lab."""
 
     plan: RestorePlan
     images: tuple[Path, ...] = ()  # `docker save` archives
     unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)  # by manager address
     uncommitted_ids: Collection[str] = ()  # the ids of the objects that had uncommitted changes at backup time
-    result: "RestoredBackup | None" = None  # set by the run
-    usage_error: UsageProblem | None = None  # set by the run if it rejects the user's input
 
 
 class RestoredBackup:

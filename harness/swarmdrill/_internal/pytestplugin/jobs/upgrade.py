@@ -9,7 +9,7 @@ from swarmdrill._internal.base.errors import ClaimRefuted
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.commands.upgrade.decision import ADVICE_BY_CAUSE, decide
-from swarmdrill._internal.commands.upgrade.job import PLUGIN_NAME, UpgradeJob
+from swarmdrill._internal.commands.upgrade.job import UpgradeJob
 from swarmdrill._internal.commands.upgrade.outcome import Decision
 from swarmdrill._internal.commands.upgrade.run import rehearse_upgrade
 from swarmdrill._internal.execution import network
@@ -17,9 +17,8 @@ from swarmdrill._internal.judge.proof import error_for
 from swarmdrill._internal.judge.wording import advice_lines
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import DrillRequest
-from swarmdrill._internal.pipeline.job import Job
 from swarmdrill._internal.procedures import loading
-from swarmdrill._internal.pytestplugin.jobs.channel import job_of
+from swarmdrill._internal.pytestplugin.jobs.channel import required_job
 from swarmdrill._internal.pytestplugin.markers import scenario
 from swarmdrill._internal.request.python_procedure import load_python_procedure
 
@@ -27,8 +26,7 @@ from swarmdrill._internal.request.python_procedure import load_python_procedure
 @scenario(id="upgrade", title=message("Upgrade and rollback"), restarts=8)
 def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Deploys the stack, upgrades the engines step by step, and rolls them back."""
-    # A caller that starts pytest directly registers its request as a plugin.
-    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
+    job = required_job(pytestconfig)
     request = job.request
     assert isinstance(request, UpgradeJob)
     cluster.lab.mark_not_reusable()  # a reset cannot undo an upgrade

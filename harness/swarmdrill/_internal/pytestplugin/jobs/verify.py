@@ -2,28 +2,20 @@
 
 import pytest
 
-from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.commands.verify.restore import PLUGIN_NAME, RestoredBackup, VerifyJob
+from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.pipeline.job import Job
-from swarmdrill._internal.pytestplugin.jobs.channel import job_of
+from swarmdrill._internal.pytestplugin.jobs.channel import required_job
 from swarmdrill._internal.pytestplugin.markers import scenario
 
 
 @scenario(id="backup", title=message("Test restore of the swarm"), restarts=1)
 def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Restores the backup on isolated machines with the original host names and addresses."""
-    # A caller that starts pytest directly registers its request as a plugin, and reads the outcome from that request.
-    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
+    job = required_job(pytestconfig)
     request = job.request
     assert isinstance(request, VerifyJob)
     cluster.lab.mark_not_reusable()  # the machines get the backup's identities
     restored = RestoredBackup(request, cluster)
     job.results.append(restored)  # before the run, so that the findings so far survive a lab failure
-    try:
-        restored.run()
-    except UsageProblem as problem:
-        request.usage_error = problem
-        raise
-    request.result = restored
+    restored.run()

@@ -1,7 +1,6 @@
-"""Write a certificate's files, and read the history: the earlier certificates in a reports directory."""
+"""Render a certificate's files, and read the history: the earlier certificates in a reports directory."""
 
 import hashlib
-import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -17,60 +16,28 @@ from swarmdrill._internal.commands.certify.certificate import page
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
 from swarmdrill._internal.judge import recording
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.reports import owned_files, signature
+from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY, SIGNATURE_SUFFIX, Documents, ResultFiles
 from swarmdrill._internal.request.drill_file import DisasterName
 from swarmdrill._internal.request.fields import to_one_line
 
 CERTIFICATE_FILE = "certificate.json"
-ENVELOPE_FILE = "certificate.dsse.json"  # the signature, as a DSSE envelope
 PAGE_FILE = "certificate.html"
 BADGE_FILE = "certificate.svg"
-SIGNATURE_SUFFIX = ".dsse.json"
-HISTORY_DIRECTORY = "certificates"
-DEFAULT_KEY_PATH = "keys/certificate.key"  # relative to the state directory
+FILES = ResultFiles(
+    signature.CERTIFICATE_PREDICATE, CERTIFICATE_FILE, (PAGE_FILE, BADGE_FILE, recording.OBSERVATIONS_FILE)
+)
 
 
-def remove(directory: Path) -> None:
-    """Remove the latest certificate, so that a failed run cannot leave an old verdict behind.
-
-    Raises UsageProblem if one of its files was not written by swarmdrill.
-    """
-    names = (CERTIFICATE_FILE, ENVELOPE_FILE, PAGE_FILE, BADGE_FILE, recording.OBSERVATIONS_FILE)
-    owned_files.remove_documents(directory, names)
-
-
-def ensure_signing_key(key_path: str | Path | None, state_dir: Path) -> Path:
-    """Return `key_path`, or else the state directory's key, which is created if needed. Raises UsageProblem."""
-    if key_path is not None:
-        signature.read_private_key(Path(key_path))  # only to validate it
-        return Path(key_path)
-    from swarmdrill._internal.base import directories  # noqa: PLC0415  (POSIX only; reading certificates does not need it)
-
-    key = state_dir / DEFAULT_KEY_PATH
-    # Commands that start together in a new work directory must end up with the same, complete key pair.
-    with directories.lock_directory(key.parent):
-        if not key.exists():
-            directories.hide_from_git(key.parent)
-            signature.generate_key_pair(key)
-    signature.read_private_key(key)  # only to validate it
-    return key
-
-
-def write(certificate: Certificate, directory: Path, key: Path, language: str = "en") -> Path:
-    """Write the JSON, signature, page and badge, and add them to the history. Return the page's path."""
-    directory.mkdir(parents=True, exist_ok=True)
-    content = CERTIFICATE_ADAPTER.dump_json(certificate, indent=2) + b"\n"
-    html = page.render(certificate, language, has_report=(directory / page.ALLURE_REPORT).is_file()).encode()
-    signed_files = {CERTIFICATE_FILE: content, PAGE_FILE: html, BADGE_FILE: page.render_badge(certificate).encode()}
-    envelope = signature.sign_envelope(json.loads(content), signed_files, signature.read_private_key(key))
-    for name, file_content in {**signed_files, ENVELOPE_FILE: envelope}.items():
-        (directory / name).write_bytes(file_content)
-    history = directory / HISTORY_DIRECTORY
-    history.mkdir(exist_ok=True)
-    name = f"{certificate.issued:%Y%m%dT%H%M%SZ}-{hashlib.sha256(content).hexdigest()[:8]}"
-    (history / f"{name}.json").write_bytes(content)
-    (history / f"{name}{SIGNATURE_SUFFIX}").write_bytes(envelope)
-    return directory / PAGE_FILE
+def render(certificate: Certificate, directory: Path, language: str = "en") -> Documents:
+    """Return the JSON, page and badge for the reports in `directory`. The history keeps a copy of the JSON."""
+    has_report = (directory / page.ALLURE_REPORT).is_file()
+    contents = {
+        CERTIFICATE_FILE: CERTIFICATE_ADAPTER.dump_json(certificate, indent=2) + b"\n",
+        PAGE_FILE: page.render(certificate, language, has_report=has_report).encode(),
+        BADGE_FILE: page.render_badge(certificate).encode(),
+    }
+    return Documents(FILES, contents, archived_at=certificate.issued)
 
 
 def read_certificate_history(

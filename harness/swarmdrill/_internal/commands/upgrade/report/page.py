@@ -1,7 +1,5 @@
 """Render the outcome of an upgrade rehearsal as HTML, Markdown and terminal output."""
 
-import hashlib
-import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -34,11 +32,13 @@ from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHE
 from swarmdrill._internal.judge.wording import (
     not_checked_lines,
 )
-from swarmdrill._internal.reports import markdown, owned_files, signature, templates
+from swarmdrill._internal.reports import markdown, signature, templates
 from swarmdrill._internal.reports.answer import PLAIN, Answer, Label, Style, format_details
 from swarmdrill._internal.reports.proof import qualify_headline
+from swarmdrill._internal.reports.signed_results import Documents, ResultFiles
 
-JSON_FILE, HTML_FILE, MARKDOWN_FILE, ENVELOPE_FILE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
+JSON_FILE, HTML_FILE, MARKDOWN_FILE = "upgrade.json", "upgrade.html", "upgrade.md"
+FILES = ResultFiles(signature.UPGRADE_PREDICATE, JSON_FILE, (HTML_FILE, MARKDOWN_FILE))
 DECISION_LABELS = {
     Decision.GO: message("✓ GO"),
     Decision.NO_GO: message("✗ NO-GO"),
@@ -52,18 +52,8 @@ CHECK_RESULT_LABELS = {
 }
 
 
-def remove_previous_report(directory: Path) -> str:
-    """Remove the previous report, so that a failed run cannot leave it behind. Return its SHA-256, if any.
-
-    Raises UsageProblem if a file with one of the report's file names was not written by swarmdrill.
-    """
-    previous_report = (directory / JSON_FILE).read_bytes() if (directory / JSON_FILE).is_file() else b""
-    owned_files.remove_documents(directory, (JSON_FILE, HTML_FILE, MARKDOWN_FILE, ENVELOPE_FILE))
-    return hashlib.sha256(previous_report).hexdigest() if previous_report else ""
-
-
-def write_report(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
-    """Write the report as JSON, HTML and Markdown, with a signature that covers all three."""
+def render_report(outcome: UpgradeOutcome) -> Documents:
+    """Return the report as JSON, HTML and Markdown."""
     package = "swarmdrill._internal.commands.upgrade.report"
     environment = templates.create_environment(package, "page", current_language())
     certificate_templates = templates.create_environment("swarmdrill._internal.commands.certify.certificate", "page")
@@ -81,16 +71,12 @@ def write_report(outcome: UpgradeOutcome, directory: Path, signing_key: Path) ->
         "task_comparison": [*summarize_task_comparison(outcome.tasks)],
         "no_return": rollback_summary(outcome),
     }
-    files = {
+    contents = {
         JSON_FILE: UPGRADE_ADAPTER.dump_json(outcome, indent=2) + b"\n",
         HTML_FILE: environment.get_template("upgrade.html").render(outcome=outcome, style=style, **variables).encode(),
         MARKDOWN_FILE: "\n".join([*map(localized, _markdown_lines(outcome)), ""]).encode(),
     }
-    private_key = signature.read_private_key(signing_key)
-    signed = signature.sign_envelope(json.loads(files[JSON_FILE]), files, private_key, signature.UPGRADE_PREDICATE)
-    directory.mkdir(parents=True, exist_ok=True)
-    for name, content in (*files.items(), (ENVELOPE_FILE, signed)):
-        (directory / name).write_bytes(content)
+    return Documents(FILES, contents)
 
 
 def verdict_line(outcome: UpgradeOutcome) -> str:

@@ -1,6 +1,5 @@
-"""Define the result of `verify --drill`, sign it, and format it as text."""
+"""Define the result of `verify --drill`, and format it as JSON and as text."""
 
-import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -18,14 +17,16 @@ from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.proof import MissingProof, without_refusals
 from swarmdrill._internal.judge.reasons import Reason, Severity
+from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import collect_advice, describe_consequence, not_checked_lines
 from swarmdrill._internal.reports import signature
 from swarmdrill._internal.reports.answer import PLAIN, Answer, AnswerRow, Label, Style, fix_rows, with_id
 from swarmdrill._internal.reports.proof import proof_rows, qualify_headline
+from swarmdrill._internal.reports.signed_results import ResultFiles
 
 RESULT_FILE = "verification.json"
-ENVELOPE_FILE = "verification.dsse.json"
+FILES = ResultFiles(signature.VERIFICATION_PREDICATE, RESULT_FILE, (OBSERVATIONS_FILE,))
 _FORBID_EXTRA = ConfigDict(extra="forbid")
 
 
@@ -114,17 +115,6 @@ def with_findings(result: DrillVerification, reasons: Sequence[Reason]) -> Drill
         if not is_warning:
             advice.append((reason.id, "" if cause else reason.specific_advice or advice_for(reason.cause)))
     return replace(result, findings=findings, advice=collect_advice(advice))
-
-
-def write_signed(result: DrillVerification, directory: Path, key: Path) -> None:
-    """Write the result and its signature, which `verify-certificate` checks."""
-    content = result.to_json()
-    private_key = signature.read_private_key(key)
-    predicate = signature.VERIFICATION_PREDICATE
-    envelope = signature.sign_envelope(json.loads(content), {RESULT_FILE: content}, private_key, predicate)
-    directory.mkdir(parents=True, exist_ok=True)
-    (directory / RESULT_FILE).write_bytes(content)
-    (directory / ENVELOPE_FILE).write_bytes(envelope)
 
 
 def format_result(result: DrillVerification, reports_dir: Path, style: Style = PLAIN) -> Iterator[str]:

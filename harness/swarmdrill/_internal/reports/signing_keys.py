@@ -1,4 +1,4 @@
-"""Find the key that signs a project's certificates when `--key` is not given."""
+"""Choose the key that signs a project's results, and create the default one."""
 
 from pathlib import Path
 
@@ -6,8 +6,30 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY, SIGNATURE_SUFFIX
+
+DEFAULT_KEY_PATH = "keys/certificate.key"  # relative to the state directory
+
+
+def choose_key(key_path: str | Path | None, settings: Settings) -> Path:
+    """Return the private key of `--key`, or else the default one. Raises UsageProblem if it is unusable."""
+    key = ensure_default_key(find_key_directory(settings)) if key_path is None else Path(key_path)
+    signature.read_private_key(key)  # only to validate it
+    return key
+
+
+def ensure_default_key(state_dir: Path) -> Path:
+    """Return the path of the state directory's private key, which is created if needed."""
+    from swarmdrill._internal.base import directories  # noqa: PLC0415  (POSIX only; reading certificates does not need it)
+
+    key = state_dir / DEFAULT_KEY_PATH
+    # Commands that start together in a new work directory must end up with the same, complete key pair.
+    with directories.lock_directory(key.parent):
+        if not key.exists():
+            directories.hide_from_git(key.parent)
+            signature.generate_key_pair(key)
+    return key
 
 
 def find_key_directory(settings: Settings) -> Path:
@@ -43,12 +65,12 @@ def warn_of_key_change(settings: Settings) -> list[Message]:
 
 
 def _public_key_path(state_dir: Path) -> Path:
-    return state_dir / f"{files.DEFAULT_KEY_PATH}.pub"
+    return state_dir / f"{DEFAULT_KEY_PATH}.pub"
 
 
 def _newest_envelope(reports_dir: Path) -> Path | None:
     """Return the signature file (a DSSE envelope) of the newest certificate, if there is one."""
-    return max((reports_dir / files.HISTORY_DIRECTORY).glob(f"*{files.SIGNATURE_SUFFIX}"), default=None)
+    return max((reports_dir / HISTORY_DIRECTORY).glob(f"*{SIGNATURE_SUFFIX}"), default=None)
 
 
 def _is_signed_by(envelope: Path, public_key: Path) -> bool:

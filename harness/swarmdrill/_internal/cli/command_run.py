@@ -1,0 +1,83 @@
+"""Start and finish `certify`, `upgrade` and `verify`: clear the old result; sign, print and publish the new one."""
+
+import argparse
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from swarmdrill._internal.base.errors import ExitStatus, SwarmdrillError
+from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli import command_result
+
+if TYPE_CHECKING:  # the import would slow down the commands that sign nothing
+    from swarmdrill._internal.reports.signed_results import Documents, ResultFiles
+
+
+@dataclass(frozen=True)
+class Conclusion:
+    """What a command has found.
+
+    Args:
+        terminal_text: the answer for people. `--json` moves it to stderr, and `--quiet` replaces it with `result`.
+        signed: the result's documents, and the private key that signs them.
+        write_metrics: called after the signing, so that the metrics never show a verdict that was not signed.
+    """
+
+    status: ExitStatus
+    terminal_text: str
+    result: command_result.CommandResult
+    signed: tuple["Documents", Path] | None = None
+    write_metrics: Callable[[], None] = lambda: None
+
+
+@dataclass(frozen=True)
+class NoVerdict:
+    """An error that has prevented a verdict, and the partial result that `--json` and the metrics still get."""
+
+    error: SwarmdrillError
+    json_text: str
+    write_metrics: Callable[[], None]
+
+
+# A bare status ends a command that has no result of its own, or whose jobs have delivered theirs.
+Ending = Conclusion | NoVerdict | ExitStatus
+
+
+def run_command(
+    work: Callable[[str], Ending],
+    arguments: argparse.Namespace,
+    settings: Settings,
+    *,
+    replaces: "ResultFiles | None" = None,
+    prepare: Callable[[], None] = lambda: None,
+) -> ExitStatus:
+    """Do a command's work, and deliver its result. An error goes to the job summary, and is raised again.
+
+    The previous result in `replaces` is removed first, so that a failed run cannot leave it behind, and `work` gets its
+    SHA-256. `prepare` is called even before that.
+    """
+    with command_result.publishing_errors():
+        prepare()
+        with command_result.printing_only_the_result(arguments, settings):
+            previous_digest = replaces.remove(settings.reports_dir) if replaces else ""
+            ending = work(previous_digest)
+            if isinstance(ending, Conclusion):
+                return _deliver(ending, settings)
+        if isinstance(ending, NoVerdict):
+            ending.write_metrics()
+            if arguments.json:
+                print(ending.json_text)
+            raise ending.error
+        return ending
+
+
+def _deliver(conclusion: Conclusion, settings: Settings) -> ExitStatus:
+    if conclusion.signed:
+        documents, key = conclusion.signed
+        documents.write_signed(settings.reports_dir, key)
+    conclusion.write_metrics()
+    if conclusion.terminal_text:
+        print(conclusion.terminal_text)
+    command_result.publish(conclusion.result)
+    return conclusion.status

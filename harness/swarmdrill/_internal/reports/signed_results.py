@@ -1,0 +1,61 @@
+"""Write and remove the signed result of `certify`, `upgrade` or `verify --drill` in a reports directory."""
+
+import hashlib
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+
+from swarmdrill._internal.reports import owned_files, signature
+
+SIGNATURE_SUFFIX = ".dsse.json"
+HISTORY_DIRECTORY = "certificates"
+
+
+@dataclass(frozen=True)
+class ResultFiles:
+    """The names of the files of one command's result, and the type of its signed statement."""
+
+    predicate: str
+    json_file: str
+    other_files: tuple[str, ...] = ()
+
+    @property
+    def envelope_file(self) -> str:
+        return self.json_file.removesuffix(".json") + SIGNATURE_SUFFIX
+
+    def remove(self, directory: Path) -> str:
+        """Remove the previous result, and return the SHA-256 of its JSON file; empty if there was none.
+
+        Raises UsageProblem if a file with one of the names was not written by swarmdrill.
+        """
+        json_path = directory / self.json_file
+        previous = json_path.read_bytes() if json_path.is_file() else b""
+        owned_files.remove_documents(directory, (self.json_file, self.envelope_file, *self.other_files))
+        return hashlib.sha256(previous).hexdigest() if previous else ""
+
+
+@dataclass(frozen=True)
+class Documents:
+    """A result's contents by file name. With `archived_at`, the history also gets a copy, named after that time."""
+
+    files: ResultFiles
+    contents: Mapping[str, bytes]
+    archived_at: datetime | None = None
+
+    def write_signed(self, directory: Path, key: Path) -> None:
+        """Write the files, and one signature that covers them all."""
+        json_content = self.contents[self.files.json_file]
+        private_key = signature.read_private_key(key)
+        envelope = signature.sign_envelope(json.loads(json_content), self.contents, private_key, self.files.predicate)
+        directory.mkdir(parents=True, exist_ok=True)
+        for name, content in self.contents.items():
+            (directory / name).write_bytes(content)
+        (directory / self.files.envelope_file).write_bytes(envelope)
+        if self.archived_at:
+            history = directory / HISTORY_DIRECTORY
+            history.mkdir(exist_ok=True)
+            name = f"{self.archived_at:%Y%m%dT%H%M%SZ}-{hashlib.sha256(json_content).hexdigest()[:8]}"
+            (history / f"{name}.json").write_bytes(json_content)
+            (history / f"{name}{SIGNATURE_SUFFIX}").write_bytes(envelope)
