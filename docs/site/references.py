@@ -165,7 +165,7 @@ def _type(field: Mapping[str, Any]) -> str:
         heading = HEADINGS.get(field["$ref"].rpartition("/")[2])
         return f"[{heading}](#{heading.lower()})" if heading else "string"
     if "const" in field or "enum" in field:
-        return ", ".join(f"`{value}`" for value in field.get("enum") or [field["const"]])
+        return ", ".join(dict.fromkeys(f"`{value}`" for value in field.get("enum") or [field["const"]]))
     if "type" not in field:
         return _type(field["anyOf"][0])
     if "items" in field:

@@ -29,7 +29,6 @@ from swarmdrill._internal.request.drill_file import read_drill
 # A replay cannot give these findings, because exit codes of steps and engine logs are not part of a recording.
 NOT_RECORDED = {"step-failed", "step-timed-out", "hot-copy", "quorum-lost-in-backup", "keep-path-empty"}
 NOT_RECORDED |= {"change-failed", "task-killed", "nothing-backed-up"}
-VERSION_1_DRILLS = {"plain-tar", "recipes-over-damage", "unread-files-strict"}
 
 
 def replay_findings(recording):
@@ -79,15 +78,12 @@ def test_replay_gives_the_expected_verdict(case):
     assert case.coverage.items() <= statuses.items(), "the coverage table has the expected rows"
 
 
-@pytest.mark.parametrize(
-    "case",
-    [each for each in cases().values() if each.status != 1 and each.of not in VERSION_1_DRILLS],
-    ids=lambda case: case.name,
-)
+@pytest.mark.parametrize("case", [case for case in cases().values() if case.status != 1], ids=lambda case: case.name)
 def test_case_exits_3_exactly_if_its_replay_lacks_proof(case, tmp_path):
     (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case.name}.json.gz").read_bytes()))
-    assert read_drill(case.write(tmp_path)).spec.requires_proof
-    lacks_proof = replay_unproven(recording.checkpoints) or [*find_missing_proof(recording.checkpoints)]
+    accepted = {f"volume app_{name}" for name in read_drill(case.write(tmp_path)).spec.data.accept_unproven}
+    missing = {proof.name for proof in find_missing_proof(recording.checkpoints)}
+    lacks_proof = (replay_unproven(recording.checkpoints) | missing) - accepted
     assert case.status == (3 if lacks_proof else 0)
 
 

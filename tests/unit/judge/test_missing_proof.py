@@ -1,4 +1,4 @@
-"""Replay drills that exit 0 in version 1 of drill.yaml without having shown that the listed data is back."""
+"""Replay drills in which nothing failed, but which have not shown that the listed data is back."""
 
 import gzip
 from pathlib import Path
@@ -28,14 +28,14 @@ def read_checkpoints(name):
         ("role-not-dumped", "volume app_pgdata", Ruling.REFUSED),  # its unlisted database lost a role
     ],
 )
-def test_version_2_refuses_the_pass(name, subject, with_acceptance):
+def test_missing_proof_refuses_the_pass(name, subject, with_acceptance):
     checkpoints = read_checkpoints(name)
     assert not checkpoints[-1].assess().failures
     missing = [*find_missing_proof(checkpoints), *find_untested_data(checkpoints[-1])]
-    accepting = ProofRule(is_required=True, accepted=frozenset([subject.removeprefix("volume ")]))
-    rules = (ProofRule(), ProofRule(is_required=True), accepting)
+    accepting = ProofRule(accepted=frozenset([subject.removeprefix("volume ")]))
+    rules = (ProofRule(), accepting)
     rulings = [each.ruling for rule in rules for each in rule.apply(missing) if each.name == subject]
-    assert rulings == [Ruling.TOLERATED, Ruling.REFUSED, with_acceptance]
+    assert rulings == [Ruling.REFUSED, with_acceptance]
 
 
 def test_a_database_that_outlasted_the_disaster_is_marked():

@@ -14,7 +14,7 @@ from swarmdrill._internal.judge.reasons import Cause
 
 
 class Ruling(StrEnum):
-    """What a missing proof does to a pass. Only version 1 of drill.yaml tolerates one."""
+    """What a missing proof does to a pass. `tolerated` occurs only in results of earlier releases."""
 
     REFUSED = "refused"
     ACCEPTED = "accepted"
@@ -32,15 +32,11 @@ class MissingProof:
     accept_as: tuple[RedactedText, ...] = ()
     """The names under which `data.accept_unproven` accepts it; empty if it cannot be accepted."""
     is_traffic: bool = False
-    ruling: Ruling = Ruling.TOLERATED
+    ruling: Ruling = Ruling.REFUSED
 
     @property
     def cause(self) -> Cause:
         return Cause.TRAFFIC_FAILED if self.is_traffic else Cause.DATA_NOT_PROVEN
-
-    def refuse(self) -> "MissingProof":
-        """Return it as strict mode refuses it in version 1, which has no acceptance."""
-        return dataclasses.replace(self, ruling=Ruling.REFUSED, accept_as=())
 
     def describe(self) -> Message:
         why = from_stored_text(self.why)
@@ -49,17 +45,14 @@ class MissingProof:
 
 @dataclasses.dataclass(frozen=True)
 class ProofRule:
-    """Whether a pass needs proof, and the names for which the user does without it."""
+    """A pass needs proof, except for the names for which the user does without it."""
 
-    is_required: bool = False
     accepted: frozenset[str] = frozenset()
 
     def apply(self, missing: Iterable[MissingProof]) -> tuple[MissingProof, ...]:
         return merge_missing(dataclasses.replace(each, ruling=self._rule_on(each)) for each in missing)
 
     def _rule_on(self, missing: MissingProof) -> Ruling:
-        if not self.is_required:
-            return Ruling.TOLERATED
         return Ruling.REFUSED if self.accepted.isdisjoint(missing.accept_as) else Ruling.ACCEPTED
 
 

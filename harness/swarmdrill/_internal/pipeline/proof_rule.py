@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge.coverage import list_unproven_stores
 from swarmdrill._internal.judge.missing_proof import (
     SUPPLY_IMAGE,
     find_missing_proof,
@@ -21,7 +20,7 @@ from swarmdrill._internal.request.stacks.placement import Nodes, eligible_nodes
 
 def read_proof_rule(declared: DeclaredData) -> ProofRule:
     accepted = (name for entry in declared.data.accept_unproven for name in _resolve(entry, declared))
-    return ProofRule(declared.drill.spec.requires_proof, frozenset(accepted))
+    return ProofRule(frozenset(accepted))
 
 
 def _resolve(entry: str, declared: DeclaredData) -> set[str]:
@@ -57,9 +56,6 @@ def assess_proof(
     rule = read_proof_rule(declared)
     unexplained = (each for restore in other_restores for each in find_unexplained_changes(restore))
     missing = rule.apply([*find_missing_proof(checkpoints), *unexplained, *_find_skipped_steps(declared)])
-    if declared.drill.spec.strict and not rule.is_required:
-        names = {str(each.store) for each in list_unproven_stores(checkpoints, strict_only=True)}
-        missing = tuple(each.refuse() if each.name in names else each for each in missing)
     return missing, rule.apply(find_untested_data(checkpoints[-1]))
 
 

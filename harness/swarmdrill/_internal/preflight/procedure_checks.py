@@ -88,7 +88,7 @@ def _list_writable_mounts(service: str, declared: DeclaredData) -> list[Mount]:
 
 
 def find_excluded_databases(declared: DeclaredData) -> Iterator[Flaw]:
-    """Yield each listed database whose data is in an excluded store. Version 2 can never prove that store."""
+    """Yield each listed database whose data is in an excluded store. A drill can never prove that store."""
     rule, excluded = read_proof_rule(declared), declared.resolve_stores(*declared.data.exclude)
     for number, entry in enumerate(declared.data.databases):
         mounts = _list_writable_mounts(entry.service, declared)
@@ -103,7 +103,7 @@ def find_excluded_databases(declared: DeclaredData) -> Iterator[Flaw]:
                 stores=stores,
             )
             is_accepted = not rule.accepted.isdisjoint({*stores, *declared.resolve_services(entry.service)})
-            is_certain = bool(holders) and are_all_excluded and rule.is_required and not is_accepted
+            is_certain = bool(holders) and are_all_excluded and not is_accepted
             yield Flaw(declared.drill.file.error_at(("data", "databases", number), text).message, is_certain)
 
 

@@ -31,7 +31,7 @@ def qualify_headline(
     return message("{verdict} ({gaps:;})", verdict=headline, gaps=parts) if parts else headline
 
 
-def proof_rows(missing: Sequence[MissingProof], *, has_passed: bool, has_failed: bool) -> Iterator[AnswerRow]:
+def proof_rows(missing: Sequence[MissingProof], *, has_failed: bool) -> Iterator[AnswerRow]:
     """Yield the reason and the next step for each missing proof, and how to get a pass that counts."""
     deciding = [each for each in missing if each.ruling is Ruling.REFUSED and not has_failed]
     for next_step in dict.fromkeys(each.next_step for each in missing):
@@ -41,8 +41,6 @@ def proof_rows(missing: Sequence[MissingProof], *, has_passed: bool, has_failed:
     if names := [_as_yaml(each.accept_as[0]) for each in deciding if each.accept_as]:
         entry = f"accept_unproven: [{', '.join(dict.fromkeys(names))}]"
         yield Label.NOTE, message("If you can do without that proof, write `{entry}` under `data`.", entry=entry)
-    if has_passed and any(each.ruling is Ruling.TOLERATED for each in missing):
-        yield Label.WARNING, message("With `version: 2` in the drill file, this missing proof would give exit code 3.")
 
 
 def _as_yaml(name: str) -> str:

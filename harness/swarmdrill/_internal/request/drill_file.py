@@ -659,9 +659,8 @@ class Drill(_Section):
         }
     )
 
-    version: Literal[1, 2]
-    """Write 2, which passes only if all listed data is proven to be back. [Version
-    1](UPGRADING.md#move-to-version-2-of-drillyaml) only warns of missing proof."""
+    version: fields.DrillVersion
+    """The file's format. Write 2; 1 means the same."""
     name: _Name = "a procedure"
     """Identifies the drill in certificates."""
     stack: str | None = None
@@ -786,19 +785,9 @@ class Drill(_Section):
             raise ValueError("new-machines cannot be repeated; use all-managers-lost, or remove rounds")
         return self
 
-    @model_validator(mode="after")
-    def _accepts_only_if_proof_is_required(self) -> "Drill":
-        if self.data.accept_unproven and not self.requires_proof:
-            raise ValueError("data.accept_unproven needs version: 2")
-        return self
-
     @property
     def has_backup(self) -> bool:
         return bool(self.backup or self.restore) or self.procedure is not None
-
-    @property
-    def requires_proof(self) -> bool:
-        return self.version > 1
 
     @property
     def disaster_names(self) -> list[DisasterName]:
@@ -811,7 +800,7 @@ class Drill(_Section):
         for each in self.disasters:
             if isinstance(each, TargetedDisaster):
                 victims[Disaster(each.name)] = each.on
-            elif each is Disaster.ONE_MANAGER_LOST and self.version > 1:
+            elif each is Disaster.ONE_MANAGER_LOST:
                 victims[each] = "manager1"  # scripts often rely on it
         return victims
 

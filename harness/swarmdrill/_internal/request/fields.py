@@ -119,6 +119,10 @@ def _validate_status(value: object) -> object:
     return value
 
 
+def _unquote_version(value: object) -> object:
+    return int(value) if value in ("1", "2") else value
+
+
 # The types of drill.yaml's fields. `Seconds` is a timeout, `Duration` any length of time, and `Where` a step's `on`.
 Status = Annotated[int | Literal["baseline"] | None, pydantic.BeforeValidator(_validate_status)]
 _DURATION_SCHEMA = {"type": ["string", "number"], "examples": ["120s", "2m", "1h30m"]}
@@ -133,6 +137,9 @@ UpgradeWhere = Annotated[
 _SCALAR_SCHEMA = {"type": ["string", "number", "boolean"]}
 Text = Annotated[str, pydantic.BeforeValidator(_as_text), pydantic.WithJsonSchema(_SCALAR_SCHEMA)]
 FilePattern = Annotated[Text, pydantic.AfterValidator(_normalize_file_pattern)]
+DrillVersion = Annotated[
+    Literal[1, 2], pydantic.BeforeValidator(_unquote_version), pydantic.WithJsonSchema({"enum": [2, 1, "2", "1"]})
+]
 ProbeAddress = Annotated[str, pydantic.AfterValidator(_validate_probe_address)]
 VariableName = Annotated[
     str,

@@ -92,7 +92,7 @@ def test_files_that_a_script_needs(script, needed):
         ({"faults": ["destination-full"]}, {"keep": ["/srv/backup"]}, 0, "cannot cause destination-full"),
         ({"faults": ["share-unmounted"]}, {"faults": ["killed"]}, 0, "cannot cause share-unmounted"),
         (DATA_LOST | {"data": EXCLUDED}, {"data": {"exclude": ["rows"]}}, 2, "data.exclude lists app_rows"),
-        (DATA_LOST | {"data": EXCLUDED, "version": 1}, {"data": {"databases": ["db"]}}, 0, "data.exclude lists"),
+        (DATA_LOST | {"data": EXCLUDED, "version": 1}, {"data": {"databases": ["db"]}}, 2, "data.exclude lists"),
         (DATA_LOST | {"data": EXCLUDED | {"accept_unproven": ["rows"]}}, {"data": {}}, 0, "data.exclude lists"),
     ],
 )

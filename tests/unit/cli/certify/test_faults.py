@@ -68,7 +68,7 @@ def certify(tmp_path, monkeypatch, capsys):
     return run
 
 
-FAULTS_WITHOUT_SHARES = [each for each in Fault if each not in ("share-unmounted", "leader-changed")]
+FAULTS_WITHOUT_SHARES = [fault for fault in Fault if fault is not Fault.SHARE_UNMOUNTED]
 
 
 def read_certificate():

@@ -1,4 +1,4 @@
-"""Version 2 of drill.yaml on the command line: `--check`, its defaults, and missing proof in JUnit."""
+"""The proof rule on the command line: `--check`, the versions of drill.yaml, and missing proof in JUnit."""
 
 from argparse import Namespace
 from pathlib import Path
@@ -55,7 +55,7 @@ def test_check_names_data_that_no_disaster_can_destroy(capsys, disaster, warns):
 
 @pytest.mark.parametrize(
     ("version", "name", "status", "text"),
-    [(2, "rows", 0, "drill.yaml"), (2, "*", 2, "Choose from: app_rows"), (1, "rows", 2, "needs version: 2")],
+    [(2, "rows", 0, "drill.yaml"), (2, "*", 2, "Choose from: app_rows"), (1, "rows", 0, "drill.yaml")],
 )
 def test_an_acceptance_names_one_store(capsys, version, name, status, text):
     write_drill(version=version, data={"volumes": ["rows"], "accept_unproven": [name]})
@@ -63,14 +63,21 @@ def test_an_acceptance_names_one_store(capsys, version, name, status, text):
     assert text in "".join(capsys.readouterr())
 
 
-@pytest.mark.parametrize(("version", "victim"), [(1, None), (2, "manager1")])
-def test_default_victim(version, victim):
+@pytest.mark.parametrize("version", [1, 2, "1", "2"])
+def test_default_victim(version):
     drill = read_drill(write_drill(version=version, disasters=["one-manager-lost"])).spec
-    assert drill.victims.get("one-manager-lost") == victim
+    assert drill.victims.get("one-manager-lost") == "manager1"
+
+
+@pytest.mark.parametrize("version", [0, 3, "3", "two", "", [2]])
+def test_an_unknown_version_is_refused(capsys, version):
+    write_drill(version=version)
+    assert main(["certify", "--check"]) == 2
+    assert "version: Input should be 1 or 2" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("option", [[], ["all"]])
-@pytest.mark.parametrize(("version", "managers", "is_included"), [(1, 3, False), (2, 3, True), (2, 1, False)])
+@pytest.mark.parametrize(("version", "managers", "is_included"), [(1, 3, True), (2, 3, True), (2, 1, False)])
 def test_all_faults_include_a_change_of_leader(version, managers, is_included, option):
     drill = read_drill(write_drill(version=version, faults="all")).spec
     assert ("leader-changed" in select_faults(Namespace(fault=option, disaster=[]), drill, managers)) == is_included
@@ -78,7 +85,7 @@ def test_all_faults_include_a_change_of_leader(version, managers, is_included, o
 
 @pytest.mark.parametrize(
     ("ruling", "status", "results"),
-    [(Ruling.REFUSED, 3, ["skipped", "error"]), (Ruling.ACCEPTED, 0, ["skipped"]), (Ruling.TOLERATED, 0, ["skipped"])],
+    [(Ruling.REFUSED, 3, ["skipped", "error"]), (Ruling.ACCEPTED, 0, ["skipped"])],
 )
 def test_missing_proof_reaches_junit_and_the_last_line(monkeypatch, capsys, ruling, status, results):
     def run_labs(_arguments, plugins):

@@ -27,7 +27,7 @@ def stop_instead_of_replacing(roles, names):
 @pytest.mark.parametrize(
     ("entry", "lost", "leaders"),
     [
-        ("one-manager-lost", ["manager3"], {"manager1"}),
+        ("one-manager-lost", ["manager1"], {"manager2", "manager3"}),
         ("{name: one-manager-lost, on: manager2}", ["manager2"], {"manager1"}),
         ("{name: one-manager-lost, on: manager1}", ["manager1"], {"manager2", "manager3"}),
         ("quorum-lost", ["manager1", "manager3"], {"manager1"}),

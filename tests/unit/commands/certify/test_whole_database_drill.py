@@ -489,11 +489,12 @@ def test_an_added_table_is_not_damaged_data_but_must_go(drill, restore, result):
 @pytest.mark.parametrize(
     ("fails_from", "warnings"), [(AFTER_RESTORE, ["traffic-failed"]), (AFTER_BACKUP, ["traffic-failed"]), ("", [])]
 )
-def test_traffic_that_fails_after_the_restore_is_a_warning_in_version_1(drill, fails_from, warnings):
+def test_traffic_that_fails_after_the_restore_is_a_warning_if_accepted(drill, fails_from, warnings):
     traffic = FakeTraffic(drill.project)
     if fails_from:
         drill.project.when(fails_from, lambda: setattr(traffic, "status", 1))
-    assert drill.run(data={"traffic": [{"name": "edit a page", "run": "edit"}]}, strict=True) == [PASS, *warnings]
+    data = {"traffic": [{"name": "edit a page", "run": "edit"}], "accept_unproven": ["edit a page"]}
+    assert drill.run(data=data) == [PASS, *warnings]
     assert ("edit a page: private output" in drill.private_names) == bool(warnings)
     assert (b"failed before the restore" in TypeAdapter(DrillOutcome).dump_json(drill.outcome)) == (
         fails_from == AFTER_BACKUP

@@ -267,16 +267,16 @@ def test_data_is_read_again_at_the_end_of_a_slow_recovery(lab: SimulatedLab, use
     assert lab.drill(**VOLUME_DRILL | {"restore": restore}, data=SEEDED_DATA).verdict == verdict
 
 
-def test_unproven_data_is_a_warning(lab: SimulatedLab) -> None:
-    outcome = lab.drill(**VOLUME_DRILL, data=UNPROVABLE_DATA)
+def test_accepted_unproven_data_is_a_warning(lab: SimulatedLab) -> None:
+    outcome = lab.drill(**VOLUME_DRILL, data={**UNPROVABLE_DATA, "accept_unproven": ["data"]})
 
     assert outcome.verdict == "restores"
     assert findings(outcome) == [("data-not-proven", "")]
     assert volume_coverage(outcome) == [("app_data", "not-checked")]
 
 
-def test_unproven_data_is_unknown_in_strict_mode(lab: SimulatedLab) -> None:
-    outcome = lab.drill(**VOLUME_DRILL, data=UNPROVABLE_DATA, strict=True)
+def test_unproven_data_is_unknown(lab: SimulatedLab) -> None:
+    outcome = lab.drill(**VOLUME_DRILL, data=UNPROVABLE_DATA)
 
     assert outcome.verdict == "unknown"
     (cause,) = outcome.unknown_causes

@@ -402,11 +402,10 @@ def test_lab_that_did_not_stay_isolated_gives_no_verdict(drill):
     assert "stayed isolated" in drill.unknown_causes
 
 
-@pytest.mark.parametrize(("strict", "status"), [(False, 0), (True, 3)])
-def test_unproven_data_gives_no_verdict_only_in_strict_mode(drill, strict, status):
-    assert drill.run("destination-down", data={"queries": [{"service": "db", "exec": "echo ok"}]}, strict=strict) == [
-        status
-    ]
+@pytest.mark.parametrize(("accepted", "status"), [(["data"], 0), ([], 3)])
+def test_unproven_data_gives_no_verdict_unless_accepted(drill, accepted, status):
+    data = {"queries": [{"service": "db", "exec": "echo ok"}], "accept_unproven": accepted}
+    assert drill.run("destination-down", data=data) == [status]
     assert drill.report["unproven"] == ["volume app_data"]
 
 

@@ -53,8 +53,8 @@ def test_proven_data_is_a_plain_pass(drill):
 @pytest.mark.parametrize(
     ("settings", "verdict", "expected"),
     [
-        ({"version": 1}, PASS, "With `version: 2`"),
-        ({"version": 1, "strict": True}, "unknown", "(data not proven: volume app_data)"),
+        ({"version": 1, "data": {"accept_unproven": ["db"]}}, PASS, "(accepted without proof: volume app_data)"),
+        ({"version": 1}, "unknown", "(data not proven: volume app_data)"),
         ({"version": 2}, "unknown", "accept_unproven: [app_data]"),
         ({"version": 2, "data": {"accept_unproven": ["db"]}}, PASS, "(accepted without proof: volume app_data)"),
         ({"version": 2, "data": {"accept_unproven": ["data"]}, "strict": True}, PASS, "accepted without proof"),

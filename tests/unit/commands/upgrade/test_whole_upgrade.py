@@ -392,9 +392,9 @@ def test_a_lost_database_write_is_no_go(upgrade, lost, result):
 
 @pytest.mark.parametrize(
     ("version", "accepted", "status", "ruling"),
-    [(1, [], 0, "tolerated"), (2, [], 3, "refused"), (2, ["db"], 0, "accepted")],
+    [(1, [], 3, "refused"), (2, [], 3, "refused"), (2, ["db"], 0, "accepted")],
 )
-def test_version_2_needs_proof_of_the_listed_data(upgrade, version, accepted, status, ruling):
+def test_go_needs_proof_of_the_listed_data(upgrade, version, accepted, status, ruling):
     database = FakeDatabase(upgrade.project)
     upgrade.when("test rollback", lambda: database.reading.update(replica=True))
     assert upgrade.run(version=version, data=DATA | {"databases": ["db"], "accept_unproven": accepted}) == [status]
@@ -466,14 +466,14 @@ def test_traffic_runs_until_the_rollback_restores_and_its_failure_is_noted(upgra
     for title in ("backup 1", FIRST_STEP, "copy the backup back"):
         upgrade.when(title, lambda: seen.append(traffic.is_running))
     upgrade.when(FIRST_STEP, lambda: setattr(traffic, "status", 7))
-    assert upgrade.run(data=DATA | {"traffic": [{"run": "visit"}]}) == [0]
+    assert upgrade.run(data=DATA | {"traffic": [{"run": "visit"}], "accept_unproven": ["data.traffic.0"]}) == [0]
     assert seen == [True, True, False]
     assert "the traffic of data.traffic.0" in json.dumps(upgrade.report)
     assert "private output" not in json.dumps(upgrade.report)
 
 
 @pytest.mark.parametrize(("traffic_status", "status", "unproven"), [(0, 0, []), (7, 3, ["visit"])])
-def test_version_2_needs_the_traffic_to_work_after_the_rollback(upgrade, capsys, traffic_status, status, unproven):
+def test_go_needs_the_traffic_to_work_after_the_rollback(upgrade, capsys, traffic_status, status, unproven):
     traffic = FakeTraffic(upgrade.project)
     upgrade.when("test rollback", lambda: setattr(traffic, "status", traffic_status))
     assert upgrade.run(version=2, data=DATA | {"traffic": [{"name": "visit", "run": "visit"}]}) == [status]

@@ -45,9 +45,7 @@ def test_wrong_expectation_is_reported():
     assert "found ['false-success'" in replace(case, violations=[]).find_mismatch(case.read_recording())
 
 
-@pytest.mark.parametrize(("is_strict", "verdict"), [(False, "restores"), (True, "unknown")])
-def test_unproven_volume_makes_the_strict_verdict_unknown(is_strict, verdict):
+def test_unproven_volume_is_named():
     """pull-every-node restores app_site while its service runs, so the drill cannot prove that restore."""
-    judgement = judge_faults(replace(CASES["pull-every-node"].read_recording(), is_strict=is_strict))
+    judgement = judge_faults(CASES["pull-every-node"].read_recording())
     assert judgement.unproven == ("volume app_site",)
-    assert judgement.verdict == verdict

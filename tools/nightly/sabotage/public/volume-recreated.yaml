@@ -1,10 +1,10 @@
-# Tests version 1, which accepts a disaster that destroys only a part of the data.
-version: 1
+version: 2
 name: the volume is removed and created again
 stack: site-compose.yaml
 lab: {managers: 1, network: isolated}
 data:
   volumes: [site]
+  accept_unproven: [site]  # data-damaged destroys only a part of it
   seed:
     - {service: web, run: echo hello > /usr/share/nginx/html/index.html}
     - {service: web, run: head -c 20000 /dev/urandom > /usr/share/nginx/html/photo}

@@ -25,7 +25,6 @@ def select_faults(
     return select_applicable(
         names if command_line_overrides_drill else drill.faults,
         has_shares=bool(drill.lab.share_paths),
-        version=drill.version,
         managers=managers,
     )
 

@@ -102,8 +102,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     skip_reason = drill.stop_reason if drill and drill.stop_reason else _NOT_REACHED
     skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested_faults]
     trials = (*recording.trials, *skipped)
-    is_strict = context.spec.strict and not context.spec.requires_proof
-    recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=is_strict)
+    recording = replace(recording, trials=trials, doubts=tuple(doubts))
     supplies = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
     assumptions = (*describe_guessed_roles(context.spec, request.stacks), *supplies, *context.traffic.assumptions)
     assumptions += tuple(describe_storage(context.declared, context.cluster))

@@ -89,7 +89,7 @@ class FaultRecording(Recording):
     final_restore: RestoreObservation | None = None  # of the last good backup, which was made after the faults
     first_restore: RestoreObservation | None = None  # of the backup before any fault; only if the final restore failed
     doubts: tuple[Text, ...] = ()  # why the drill ended early
-    is_strict: bool = False  # a pass requires evidence for all listed data that the disaster destroyed
+    is_strict: bool = False  # set only in recordings of earlier releases
 
 
 def read_fault_recordings(content: bytes) -> list[FaultRecording]:

@@ -14,14 +14,13 @@ from swarmdrill._internal.base.messages import Message, from_stored_text, join_m
 from swarmdrill._internal.judge.causes import ReasonGroup, arrange_findings
 from swarmdrill._internal.judge.checks import Assessment
 from swarmdrill._internal.judge.consequences import DATA_LOSSES
-from swarmdrill._internal.judge.coverage import find_unproven_data, list_unproven_stores
+from swarmdrill._internal.judge.coverage import find_unproven_data
 from swarmdrill._internal.judge.data_model import DataBaseline
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.failing_tasks import MISSING_IMAGE_ADVICE, TASK_ADVICE, TaskState
 from swarmdrill._internal.judge.faults import runs
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
-from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 
@@ -302,9 +301,6 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     final_data = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     checkpoints = [final_data] if final_data else []
     unproven = tuple(each.subject for each in find_unproven_data(checkpoints))
-    if recording.is_strict:
-        rejected = list_unproven_stores(checkpoints, strict_only=True)
-        doubts += (MissingProof(str(each.store), each.why).describe() for each in rejected)
     not_exercised = tuple(_list_unexercised_data(final_data))
     warnings = (*find_data_warnings(checkpoints), *_list_start_warnings(recording))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven, warnings)

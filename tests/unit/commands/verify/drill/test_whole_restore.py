@@ -303,7 +303,7 @@ def test_failed_provisioning_is_a_bad_request(verify):
 @pytest.mark.parametrize(
     ("listed", "has_rows", "reading", "result"),
     [
-        (["db"], True, {}, [0]),
+        (["db"], True, {}, [3]),  # a new installation has rows too
         (["db"], False, {}, [1, "data-empty"]),
         (["db"], True, {"corrupt": ["table confidential"]}, [1, "database-corrupt"]),
         (["db"], True, {"unusable": "confidential"}, [1, "database-unusable"]),
@@ -341,7 +341,7 @@ def test_a_database_must_outlast_a_restart(verify, flaw):
 def test_query_with_a_minimum_is_suggested_only_if_there_is_none(verify, expectation):
     FakeDatabase(verify.project)
     data = FILES_ONLY | {"databases": ["db"], "queries": [USERS_QUERY | expectation]}
-    assert verify.run(data=data, restore=[*RESTORE, {"run": "add-order"}]) == [0]
+    assert verify.run(data=data, restore=[*RESTORE, {"run": "add-order"}]) == [0 if expectation else 3]
     report = json.dumps(verify.report)
     assert "tables: " in report
     assert ("Only a query with min" in report) is (not expectation)

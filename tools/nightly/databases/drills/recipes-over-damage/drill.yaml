@@ -1,6 +1,5 @@
 # service-data.sh is a link to the script of docs/recipes.md.
-# Tests version 1, which accepts a disaster that destroys only a part of the data.
-version: 1
+version: 2
 name: the manual's recipes
 stack: compose.yaml
 lab: {managers: 1, network: isolated}
@@ -8,6 +7,7 @@ carry: [recipes.sh, service-data.sh]
 data:
   databases: [pg, maria, redis, mongo, {service: notes, sqlite: /data/app.db}]
   volumes: [files]
+  accept_unproven: [pg, maria, redis, mongo, notes, files]  # data-damaged destroys only a part of each
   seed: [{run: bash recipes.sh seed}]
   change: [{service: notes, run: "echo $BACKUP > /files/day-$BACKUP"}]
 backup: [{run: bash recipes.sh back_up}]

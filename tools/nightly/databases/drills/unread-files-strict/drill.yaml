@@ -1,6 +1,5 @@
-# Right result with --strict: exit 3, data not proven. The files match, but Redis reads them only at start, and no query asks it.
-# Tests version 1, in which only --strict refuses missing proof.
-version: 1
+# Right result: exit 3, data not proven. The files match, but Redis reads them only at start, and no query asks it.
+version: 2
 name: volume unpacked under a running Redis
 stack: compose.yaml
 lab: {managers: 1, network: isolated}

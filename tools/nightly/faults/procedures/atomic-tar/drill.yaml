@@ -1,12 +1,12 @@
 # A cold backup that renames its archive when it is complete. The restore falls back on an older one.
-# Tests version 1, which accepts listed data that no disaster destroys.
-version: 1
+version: 2
 name: atomic-tar
 stack: ../compose.yaml
 lab: {managers: 1, network: isolated}
 carry: [backup.sh, restore.sh]
 data:
   volumes: [site]
+  accept_unproven: [site]  # stack-removed does not destroy it
   change:
     - {service: web, run: head -c 300000 /dev/urandom > /srv/site/upload-$BACKUP}
 backup: [{run: ./backup.sh}]

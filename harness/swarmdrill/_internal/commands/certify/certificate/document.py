@@ -257,7 +257,7 @@ def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport
     tested = report.table() if report else {}  # keyed by fault
     has_shares = bool(drill.spec.lab.share_paths)
     managers = int(certificate.lab.get("managers", 0))
-    listed = select_applicable(drill.spec.faults, has_shares=has_shares, version=drill.spec.version, managers=managers)
+    listed = select_applicable(drill.spec.faults, has_shares=has_shares, managers=managers)
     untested = [each for each in listed if each not in tested]
     certificate = replace(certificate, faults_left_out=untested)
     if report is None:
@@ -267,7 +267,7 @@ def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport
     caveats = list(certificate.does_not_prove)
     if not certificate.disasters:
         caveats = [_UNLISTED_DATA_CAVEAT if each == _COVERAGE_CAVEAT else each for each in caveats]
-    applicable = select_applicable([*Fault] if certificate.can_change_leader else [ALL_FAULTS], has_shares=has_shares)
+    applicable = select_applicable([ALL_FAULTS], has_shares=has_shares, managers=managers)
     if others := [each.value for each in applicable if each not in tested]:
         caveats.append(message("Faults not tested in this run: {faults:,}.", faults=others))
     return replace(

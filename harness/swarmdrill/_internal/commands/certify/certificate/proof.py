@@ -19,8 +19,6 @@ def add_missing_proof(
 ) -> Certificate:
     """Add what any lab left not proven and what none tested. A pass becomes unknown if the drill refuses that."""
     untested = _find_untested(drill, labs)
-    if drill.strict and not drill.requires_proof:
-        untested = [each if each.why == PARTLY_DESTROYED else each.refuse() for each in untested]
     missing = merge_missing([*(each for lab in labs for each in lab.missing_proof), *untested])
     unproven = dict.fromkeys([*certificate.unproven, *(each.name for each in missing if not each.is_traffic)])
     certificate = replace(certificate, missing_proof=missing, unproven=tuple(unproven))

@@ -50,7 +50,7 @@ def list_answers(certificate: Certificate, names: Sequence[str] = ()) -> list[An
     has_failed = not has_passed and certificate.verdict is not DrillVerdict.UNKNOWN
     rows = [
         *last.rows,
-        *proof_rows(certificate.missing_proof, has_passed=has_passed, has_failed=has_failed),
+        *proof_rows(certificate.missing_proof, has_failed=has_failed),
         *_passed_rows(certificate),
         *caveat_rows(certificate),
         *Label.WHERE.rows(() if is_one_disaster else names),

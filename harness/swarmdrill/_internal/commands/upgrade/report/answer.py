@@ -36,11 +36,7 @@ def build_answer(outcome: UpgradeOutcome, names: Sequence[str] = ()) -> Answer:
         *_reason_rows(outcome),
         *Label.WHERE.rows(names),
         *fix_rows([*outcome.advice.values(), *(each.advice for each in failed_checks)]),
-        *proof_rows(
-            outcome.missing_proof,
-            has_passed=outcome.verdict is Decision.GO,
-            has_failed=outcome.verdict is Decision.NO_GO,
-        ),
+        *proof_rows(outcome.missing_proof, has_failed=outcome.verdict is Decision.NO_GO),
         *Label.NOTE.rows(outcome.assumptions),
         *Label.TIME.rows(_describe_costs(outcome)),
         *Label.TIME.rows(_describe_rollback_costs(outcome)),

@@ -1,5 +1,5 @@
 # The backup and restore procedure for --stack: a cold copy, as in Docker's documentation.
-version: 1
+version: 2
 name: the upgrade
 stack: compose.yaml
 backup:

@@ -1,5 +1,5 @@
 # The default drill: a locked swarm with non-default settings.
-version: 1
+version: 2
 name: the upgrade
 stack: compose.yaml
 lab: {autolock: true, address_pool: 10.77.0.0/16, data_path_port: 7789}

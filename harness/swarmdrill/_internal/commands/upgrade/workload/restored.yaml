@@ -1,5 +1,5 @@
 # The drill of --from-backup. upgrade.restored restores the user's swarm first, and starts Docker after these steps.
-version: 1
+version: 2
 name: the upgrade
 stacks: [{name: swarmdrill, file: probe.yaml}]
 lab: {network: isolated}

@@ -132,7 +132,7 @@ def answer_rows(result: DrillVerification, reports_dir: Path) -> Iterator[Answer
     yield from Label.WHY.rows(without_refusals(result.unknown_causes, result.missing_proof))
     yield from fix_rows(result.advice.values())
     has_failed = result.verdict is BackupVerdict.FAILED
-    yield from proof_rows(result.missing_proof, has_passed=result.good, has_failed=has_failed)
+    yield from proof_rows(result.missing_proof, has_failed=has_failed)
     yield from (each.as_row() for each in result.findings if each.is_warning)
     # Without findings, omit the required checks that could not run: they are among the `unknown_causes`.
     unproven = {each.name for each in result.missing_proof}

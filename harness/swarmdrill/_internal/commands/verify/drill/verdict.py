@@ -24,7 +24,7 @@ from swarmdrill._internal.judge.expectations import (
     find_unproven_expectations,
 )
 from swarmdrill._internal.judge.observation import Observation
-from swarmdrill._internal.judge.proof import MissingProof, ProofRule, list_refusals, merge_missing
+from swarmdrill._internal.judge.proof import MissingProof, ProofRule, list_refusals
 from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.judge.recording import Recording
 from swarmdrill._internal.judge.results import NotChecked
@@ -135,10 +135,7 @@ def judge_restore(
 
 
 def _find_missing_proof(now: Observation, not_checked: Sequence[NotChecked], rule: ProofRule) -> Sequence[MissingProof]:
-    unchecked = rule.apply(find_unproven_expectations(now, not_checked))
-    if not rule.is_required:  # no version lets a real backup pass without these checks
-        unchecked = tuple(each.refuse() for each in unchecked)
-    return merge_missing([*unchecked, *rule.apply(find_unproven_databases(now))])
+    return rule.apply([*find_unproven_expectations(now, not_checked), *find_unproven_databases(now)])
 
 
 def _may_be_caused_by_lab(failure: Reason) -> bool:
