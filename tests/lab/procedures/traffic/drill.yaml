@@ -1,10 +1,11 @@
-version: 1
+version: 2
 stack: compose.yaml
 lab: {managers: 1, network: isolated}
 carry: [input.txt]
 probes: [{http: "http://{node}:8080/"}]
 data:
   volumes: [uploads]
+  accept_unproven: [sign-up]
   seed:
     - {service: web, run: chmod 777 /uploads}
     - {service: web, user: 33, stdin_file: input.txt, run: cat > /uploads/seeded}

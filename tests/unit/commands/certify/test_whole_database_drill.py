@@ -24,6 +24,7 @@ from swarmdrill._internal.pipeline.outcome import DrillOutcome
 
 QUERIED = {"seed": [ADD_ORDER, {"run": f"echo alice > {USERS_FILE}"}], "queries": [USERS_QUERY]}
 UNLISTED = QUERIED | {"databases": []}
+UNPROVEN = ["unknown", "data-not-proven"]
 AFTER_RESTORE, AFTER_BACKUP = "check the restored swarm", "wait until the swarm is healthy after backup 2"
 
 
@@ -105,7 +106,7 @@ def test_rows_are_compared_without_a_gate(drill, change, result):
         ({"corrupt": ["index orders_pkey"]}, [FAIL, "database-corrupt"]),
         ({"unusable": "read-only"}, [FAIL, "database-unusable"]),
         ({"problem": "denied"}, [FAIL, "database-unusable"]),
-        ({"problem": "unsupported", "detail": "timeout"}, ["unknown", "data-not-proven"]),
+        ({"problem": "unsupported", "detail": "timeout"}, UNPROVEN),
     ],
 )
 def test_problems_after_the_restore(drill, reading, result):
@@ -120,31 +121,27 @@ def test_what_never_worked_is_not_checked(drill):
         "skipped": {"integrity": "no amcheck"},
     }
     drill.database.refusal = "cannot create tables"
-    assert drill.run() == [PASS, "data-not-proven"]
+    assert drill.run() == UNPROVEN
     assert "writer: false" in drill.outcome.reasons[0].text
     assert all(each in drill.not_checked for each in ("no privilege", "table odd", "no amcheck", "cannot create"))
 
 
-@pytest.mark.parametrize(
-    ("entry", "result"), [({}, ["unknown", "data-not-proven"]), ({"accept_copy": "stopped server"}, [PASS])]
-)
+@pytest.mark.parametrize(("entry", "result"), [({}, UNPROVEN), ({"accept_copy": "stopped server"}, [PASS])])
 def test_copied_files_need_an_integrity_check_or_an_assumption(drill, entry, result):
     drill.database.reading = {"skipped": {"integrity": "no amcheck"}}
     assert drill.run(entry, strict=True) == result
     assert any("stopped server" in each for each in drill.outcome.assumptions) is bool(entry)
 
 
-@pytest.mark.parametrize(
-    ("skipped", "result"), [({"integrity": "no amcheck"}, ["unknown", "data-not-proven"]), ({}, [PASS])]
-)
+@pytest.mark.parametrize(("skipped", "result"), [({"integrity": "no amcheck"}, UNPROVEN), ({}, [PASS])])
 def test_copied_replica_without_its_primary_needs_an_integrity_check(drill, skipped, result):
     drill.database.reading = {"replica": True, "skipped": skipped}
     assert drill.run(strict=True) == result
 
 
-def test_a_refused_login_only_warns_for_an_unlisted_database(drill):
+def test_a_refused_login_leaves_an_unlisted_database_unproven(drill):
     drill.database.reading = {"problem": "denied", "detail": "wrong password"}
-    assert drill.run(data=UNLISTED, strict=True) == [PASS, "data-not-proven"]
+    assert drill.run(data=UNLISTED, strict=True) == UNPROVEN
 
 
 def test_a_database_that_cannot_be_opened_is_a_usage_error(drill):
@@ -175,7 +172,7 @@ def test_a_backup_may_leave_out_the_writers_tables(drill):
         ({}, 0, [FAIL, "writes-lost", "database-differs"]),
         ({"writer": False}, 0, [FAIL, "database-differs"]),
         ({"max_lag": "1h"}, 0, [PASS]),
-        ({}, 3600, [PASS, "data-not-proven"]),
+        ({}, 3600, UNPROVEN),
         ({"max_lag": 0}, 3600, [FAIL, "writes-lost", "database-differs"]),
     ],
 )
@@ -183,7 +180,7 @@ def test_the_previous_backup_is_restored(drill, entry, lag, result):
     drill.database.reading = {"lag": lag}
     drill.skip_backups_from("backup 2")
     assert drill.run(entry) == result
-    assert ("permitted lag" in drill.not_checked) is (result[0] == PASS)
+    assert ("permitted lag" in drill.not_checked) is (result[0] != FAIL)
 
 
 def test_a_backup_that_makes_the_server_save_gets_no_lag(drill):
@@ -219,20 +216,20 @@ def test_lag_excuses_only_the_newest_data(drill, change, reason):
 @pytest.mark.parametrize(("entry", "reading"), [({"writer": False}, {}), ({}, {"replica": True})])
 def test_unseeded_contents_prove_nothing_without_a_writer(drill, entry, reading):
     drill.database.reading = reading
-    assert drill.run(entry, {"seed": [], "change": []}) == [PASS, "data-not-proven"]
+    assert drill.run(entry, {"seed": [], "change": []}) == UNPROVEN
     assert not drill.database.has_had_writer
 
 
 @pytest.mark.parametrize(
     ("entry", "data", "result"),
     [
-        ({}, {}, ["unknown", "data-not-proven"]),
-        ({}, QUERIED, ["unknown", "data-not-proven"]),
+        ({}, {}, UNPROVEN),
+        ({}, QUERIED, UNPROVEN),
         ({"accept_copy": "LVM snapshot"}, {}, [PASS]),
-        ({}, UNLISTED, [PASS, "data-not-proven"]),
+        ({}, UNLISTED, UNPROVEN),
     ],
 )
-def test_a_lucky_copy_of_a_running_database_in_strict_mode(drill, entry, data, result):
+def test_a_lucky_copy_of_a_running_database(drill, entry, data, result):
     drill.database.copy_report = CopyReport("rsync", written=True)
     assert drill.run(entry, data, strict=True) == result
     assert any("LVM snapshot" in each for each in drill.outcome.assumptions) is bool(entry)
@@ -240,7 +237,7 @@ def test_a_lucky_copy_of_a_running_database_in_strict_mode(drill, entry, data, r
 
 def test_an_unlisted_database_gets_warnings_and_no_writes(drill):
     drill.spoil_backup(lose_role)
-    assert drill.run(data=UNLISTED, strict=True) == [PASS, "database-differs"]
+    assert drill.run(data=UNLISTED, strict=True) == ["unknown", "database-differs"]
     assert not drill.database.has_had_writer
     assert not any(each.try_write for each in drill.database.requests)
 
@@ -351,7 +348,7 @@ def test_control_gets_a_minute_to_drain_the_queue_too(drill, request, seconds, r
 
 def test_a_table_that_cannot_be_read_after_the_restore_is_not_proven(drill):
     drill.project.when(AFTER_RESTORE, lambda: drill.database.reading.update(skipped={"table orders": "error 1296"}))
-    assert drill.run() == [PASS, "data-not-proven"]
+    assert drill.run() == UNPROVEN
     assert "table orders" in drill.outcome.reasons[0].text
 
 
@@ -366,16 +363,16 @@ def test_a_database_that_one_reading_skipped_is_not_proven(drill):
         return reading
 
     drill.project.when(AFTER_BACKUP, lambda: drill.project.patch.setattr(remote, "read", locked_once))
-    assert drill.run() == [PASS, "data-not-proven"]
+    assert drill.run() == UNPROVEN
     assert "table orders" in drill.outcome.coverage[0].detail
 
 
 def test_a_matching_query_does_not_outweigh_an_unread_table(drill):
     drill.project.when(AFTER_RESTORE, lambda: drill.database.reading.update(skipped={"table orders": "error 1296"}))
-    assert drill.run(data=QUERIED) == [PASS, "data-not-proven"]
+    assert drill.run(data=QUERIED) == UNPROVEN
 
 
-@pytest.mark.parametrize(("table", "result"), [("table sessions", [PASS]), ("table orders", [PASS, "data-not-proven"])])
+@pytest.mark.parametrize(("table", "result"), [("table sessions", [PASS]), ("table orders", UNPROVEN)])
 def test_a_table_whose_rows_have_all_expired_is_named(drill, table, result):
     drill.edit("backup 1", lambda content: content["tables"].update({table: [(n, "open", 1) for n in range(9)]}))
     drill.spoil_backup(lambda content: content["tables"][table].clear())
@@ -403,13 +400,13 @@ def test_database_without_any_table_is_an_empty_store(drill):
 
 def test_a_primary_that_comes_back_as_a_replica_is_not_proven(drill):
     drill.project.when(AFTER_RESTORE, lambda: drill.database.reading.update(replica=True))
-    assert drill.run(data={"change": []}) == [PASS, "data-not-proven"]
+    assert drill.run(data={"change": []}) == UNPROVEN
     assert "read-only replica" in drill.outcome.coverage[0].detail
 
 
 def test_a_pattern_that_ignores_every_row_proves_nothing(drill):
     drill.database.reading = {"ignored": {"*log*": Ignored(["table blog.posts"], {"table blog.posts": 9})}}
-    assert drill.run(data={"seed": [], "change": []}) == [PASS, "data-not-proven"]
+    assert drill.run(data={"seed": [], "change": []}) == UNPROVEN
     assert "Narrow these patterns: *log*" in drill.outcome.coverage[0].detail
     assert "ignores *log* in database app_db (objects: 1; rows: 9, in table blog.posts)" in drill.outcome.assumptions
     assert (drill.outcome.databases[0].rows_ignored, drill.outcome.databases[0].objects_ignored) == (9, 1)
