@@ -12,7 +12,7 @@ data:
       run: psql -U shop postgres -c "create table orders as select generate_series(1, 500) as id"
 backup:
   - {run: ./backup.sh, on: worker1}
-keep: [/srv/backup]                  # in production, you copy this off the node
+keep: [/srv/backup]                  # where the backup goes
 restore:
   - {run: ./restore.sh, on: worker1}
 disasters: [volumes-lost]

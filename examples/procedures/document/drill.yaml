@@ -12,6 +12,7 @@ backup:
   - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
   - run: systemctl start docker
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: systemctl stop docker.socket docker
   - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm

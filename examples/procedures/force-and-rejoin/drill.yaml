@@ -17,6 +17,7 @@ backup:
   - run: systemctl start docker
     on: manager3
 keep: [/srv/swarm-state]
+copied_off: true
 restore:
   - run: systemctl stop docker.socket docker
   - run: test -s /srv/swarm-state/docker-state.json && rm -rf /var/lib/docker/swarm && cp -a /srv/swarm-state /var/lib/docker/swarm

@@ -12,6 +12,7 @@ backup:
   - run: ./fetch.sh
     on: client
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: ./put.sh manager1
     on: client

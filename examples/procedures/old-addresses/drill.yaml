@@ -13,6 +13,7 @@ backup:
   - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
   - run: systemctl start docker
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: systemctl stop docker.socket docker
   - run: ./take-address.sh

@@ -18,6 +18,7 @@ backup:
     on: client
   - run: systemctl start docker
 keep: [/srv/restic]
+copied_off: true
 restore:
   - run: systemctl stop docker.socket docker
   - run: ./load.sh

@@ -19,6 +19,7 @@ backup:
       cp -a /var/lib/docker/swarm /srv/backup
     order: rolling
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: systemctl stop docker.socket docker
   - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm

@@ -12,6 +12,7 @@ backup:
   - run: sudo service docker stop
   - run: sudo ./swarm-backup save
 keep: [/var/backups/swarm]
+copied_off: true
 restore:
   - run: sudo service docker stop
   - run: sudo ./swarm-backup load

@@ -13,6 +13,7 @@ backup:
   - run: systemctl stop docker.socket docker
   - run: ./backup.sh
 keep: [/srv/backup]
+copied_off: true
 restore:
   - {run: ./check.sh, on: client}
   - run: rm /run/archives-checked

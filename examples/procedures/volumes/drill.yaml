@@ -15,6 +15,7 @@ backup:
   - {run: systemctl stop docker.socket docker, on: all}
   - {run: ./backup.sh, on: all}
 keep: [/srv/backup]
+copied_off: true
 restore:
   - {run: systemctl stop docker.socket docker, on: all}
   - {run: ./restore.sh, on: all}

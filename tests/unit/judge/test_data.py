@@ -14,7 +14,7 @@ from dataclasses import replace
 import pytest
 
 from nightly.sabotage.running import FIXTURES
-from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, worst_rows
+from swarmdrill._internal.judge.coverage import build_coverage_table, worst_rows
 from swarmdrill._internal.judge.recording import read_recordings
 
 RECORDING_JSON = gzip.decompress((FIXTURES / "data-faults-volumes-lost.json.gz").read_bytes())
@@ -49,8 +49,9 @@ def test_each_fault_has_its_own_reason():
     }
 
 
-def test_loss_of_an_unlisted_volume_is_reported():
-    assert [each.subject for each in find_unlisted_losses(CHECKPOINTS)] == ["volume app_unlisted-lost"]
+def test_recording_of_an_earlier_version_keeps_its_verdict_on_an_unlisted_volume():
+    assert "unlisted-lost" in names_with_status(build_coverage_table(CHECKPOINTS), "lost")
+    assert "volume app_unlisted-lost" not in [failure.subject for failure in AFTER_RESTORE.assess().failures]
 
 
 def test_only_destroyed_and_recovered_data_counts_as_restored():
@@ -89,12 +90,17 @@ def test_unread_data_neither_passes_nor_fails(copies):
     assert not names_with_status(build_coverage_table([checkpoint]), "restored")
 
 
-def test_without_a_data_section_a_loss_is_only_a_warning():
-    stores = [replace(each, policy="unlisted") for each in AFTER_RESTORE.baseline.data.stores]
+@pytest.mark.parametrize(
+    ("fields", "status"), [({"exclusion": "--exclude-store=x"}, "lost"), ({"exemption": "temporary"}, "excluded")]
+)
+def test_loss_of_an_unlisted_volume_fails_unless_it_is_exempt(fields, status):
+    stores = [replace(store, policy="unlisted", **fields) for store in AFTER_RESTORE.baseline.data.stores]
     data = replace(AFTER_RESTORE.baseline.data, stores=stores)
     checkpoint = replace(AFTER_RESTORE, baseline=replace(AFTER_RESTORE.baseline, data=data))
-    assert not checkpoint.assess().failures
-    assert "volume app_empty" in [each.subject for each in find_unlisted_losses([checkpoint])]
+    failed = {failure.subject for failure in checkpoint.assess().failures}
+    assert ("volume app_empty" in failed) == (status == "lost")
+    assert "volume app_unlisted-good" not in failed
+    assert "empty" in names_with_status(build_coverage_table([checkpoint]), status)
 
 
 def test_a_volume_with_only_changing_files_is_not_called_restored():

@@ -15,7 +15,7 @@ import pytest
 
 from nightly.databases.cases import RECORDINGS, cases
 from swarmdrill._internal.base.messages import NO_MESSAGE
-from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
+from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_damage, find_unproven_data
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.database_results import list_delays
 from swarmdrill._internal.judge.missing_proof import find_missing_proof, find_untested_data
@@ -46,7 +46,7 @@ def replay_findings(recording):
             reasons += find_backup_side_effects(state_before_backup, state_after_backup, backup_number)
     return [
         *downgrade_disproved_findings(reasons, checkpoints),  # a good restore disproves "empty backup", for example
-        *find_unlisted_losses(checkpoints),
+        *find_unlisted_damage(checkpoints),
         *find_data_warnings(checkpoints),
         *find_unproven_data(checkpoints),
     ]

@@ -24,7 +24,7 @@ from dataclasses import replace
 import pytest
 
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
+from swarmdrill._internal.judge.coverage import build_coverage_table, find_unproven_data
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState, FileGroup, NodeCopy, QueryResult, Store
 from swarmdrill._internal.judge.observation import Baseline, Observation, ProbeResult
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS, downgrade_disproved_findings
@@ -180,21 +180,17 @@ def test_matching_query_does_not_excuse_a_file_that_was_missing_and_generated_ag
     "surviving_nodes", [NO_DISASTER_YET, NOTHING_SURVIVED], ids=["after a backup", "after the restore"]
 )
 @pytest.mark.parametrize(
-    ("store_fields", "written", "failures", "warnings"),
+    ("store_fields", "written", "failures"),
     [
-        pytest.param({}, True, [], ["volume-lost"], id="unlisted"),
-        pytest.param(INSIDE_LISTED_VOLUME, True, ["data-detached"], [], id="listed and written"),
-        pytest.param(INSIDE_LISTED_VOLUME, False, [], [], id="listed but never written"),
+        pytest.param({"exclusion": "--exclude-store=db:/data"}, True, ["data-detached"], id="unlisted and written"),
+        pytest.param({"exclusion": "--exclude-store=db:/data"}, False, [], id="unlisted but never written"),
+        pytest.param({"exemption": "It holds temporary files"}, True, [], id="exempt"),
+        pytest.param(INSIDE_LISTED_VOLUME, True, ["data-detached"], id="listed and written"),
+        pytest.param(INSIDE_LISTED_VOLUME, False, [], id="listed but never written"),
     ],
 )
-def test_replaced_anonymous_volume_fails_only_if_listed_and_written(
-    surviving_nodes, store_fields, written, failures, warnings
-):
-    """The name that Docker generated for the volume changes from "a" to "b", so the volume was replaced.
-
-    That is a failure if the drill lists the volume and the application had `written` to it. If the drill does not list
-    it, the loss is only a warning.
-    """
+def test_replaced_anonymous_volume_fails_only_if_written(surviving_nodes, store_fields, written, failures):
+    """The name that Docker generated for the volume changes from "a" to "b", so the volume was replaced."""
     file_groups = (FileGroup(kind="file", content="same"), FileGroup(kind="file", content="other"))
     store = replace(ANONYMOUS_VOLUME, **store_fields)
     checkpoint = after_restore(
@@ -205,7 +201,6 @@ def test_replaced_anonymous_volume_fails_only_if_listed_and_written(
         surviving_nodes=surviving_nodes,
     )
     assert [each.cause for each in checkpoint.assess().failures] == failures
-    assert [each.cause for each in find_unlisted_losses([checkpoint])] == warnings
 
 
 def test_application_may_change_the_anonymous_volume_that_it_still_has():

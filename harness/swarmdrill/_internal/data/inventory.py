@@ -12,18 +12,21 @@ from pathlib import PurePosixPath
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.data.containers import VOLUMES, RunningContainer, running_containers
+from swarmdrill._internal.data.exemptions import describe_exclusion, why_exempt
 from swarmdrill._internal.judge.data_model import DataBaseline, Store
 from swarmdrill._internal.judge.state import ClusterState
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.request.declared import (
     DeclaredData,
+    Mount,
     anonymous_volume_name,
     matches_template,
     why_bind_unsupported,
     why_volume_unsupported,
 )
 from swarmdrill._internal.request.drill_file import Query
+from swarmdrill._internal.request.stacks.binds import path_to_entry
 from swarmdrill._internal.request.stacks.images import canonical_image
 from swarmdrill._internal.request.stacks.resolved import Model, section
 
@@ -40,6 +43,7 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
     store_mounts = [each for each in mounts if each.get("Source") and each["Type"] in ("bind", "volume", "cluster")]
     stores = _add_policies(_find_stores(store_mounts, running, cluster), running, declared)
     stores = [replace(each, share=declared.share_at(each.path)) for each in stores]
+    stores = [_classify_unlisted(store, _list_mounts(store, specs, running), declared) for store in stores]
     services_by_image: dict[str, tuple[str, ...]] = {}
     for service, spec in specs.items():
         if service in declared.stand_in_services:  # the lab runs a stub in place of this service's image
@@ -156,7 +160,7 @@ def _add_policies(
     """Give each store the first policy that applies: `files`, `query`, `excluded`, or else that of its parent mount."""
     data = declared.data
     file_checked_names = declared.resolve_stores(*data.volumes, *data.binds)
-    excluded = declared.excluded_stores
+    excluded = declared.excluded_stores | {*data.exclude}  # a service outside the stacks has only Docker's names
     queried_names = {name for query in data.queries for name in declared.stores_for_query(query)}
     # A query also covers a store that it does not name, if that is its task's only candidate.
     implicitly_queried = set()
@@ -188,6 +192,40 @@ def _with_inherited_policy(store: Store, stores: Sequence[Store], running: Seque
     if enclosing is None or not enclosing.is_listed or store.unsupported:
         return store
     return replace(store, policy=enclosing.policy, inside=enclosing.name)
+
+
+def _list_mounts(store: Store, specs: Mapping[str, Model], running: Sequence[RunningContainer]) -> list[Mount]:
+    """Return a store's mounts in the running containers, and in the services' specs, since a job may have no task."""
+    name = anonymous_volume_name(store.service, store.target) if store.is_anonymous else store.name
+    is_in_data_root = store.path.endswith(f"/volumes/{store.name}/_data")
+    unmounted = Mount(store.kind, name, service="", bound_path="" if is_in_data_root else store.path)
+    mounts = []
+    for container in running:
+        if mount := container.mount_of(store):
+            mounts.append(
+                replace(unmounted, service=container.service, target=mount.target, read_only=not mount.writable)
+            )
+    for service, spec in specs.items():
+        for entry in spec.get("Mounts") or ():
+            if matches_template(store.name, os.path.normpath(entry.get("Source") or ".")):
+                target, read_only = os.path.normpath(entry["Target"]), bool(entry.get("ReadOnly"))
+                mounts.append(replace(unmounted, service=service, target=target, read_only=read_only))
+    return mounts
+
+
+def _classify_unlisted(store: Store, mounts: Sequence[Mount], declared: DeclaredData) -> Store:
+    """Set the `exemption` or the `exclusion` of a store that `data:` does not mention."""
+    if store.policy != "unlisted" or store.unsupported or not mounts:
+        return store
+    if _ANONYMOUS_VOLUME_NAME.fullmatch(store.name):  # that of a standalone container, which no drill file can name
+        return replace(store, exemption=message("It holds temporary files"))
+    if exemption := why_exempt(mounts, declared):
+        return replace(store, exemption=exemption)
+    names_in_stacks = (mount.name for mount in declared.mounts if matches_any_name(store, [mount.name]))
+    entry = next(names_in_stacks, mounts[0].name)
+    if store.kind == "bind":
+        entry = path_to_entry(entry, declared.drill.directory)
+    return replace(store, exclusion=describe_exclusion([entry], declared))
 
 
 def find_objects_only_in_state(state: ClusterState | None, stacks: Collection[str]) -> Iterator[str]:

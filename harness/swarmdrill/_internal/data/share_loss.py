@@ -54,21 +54,12 @@ def lose_backups(cluster: Cluster, declared: DeclaredData, wiped: Sequence[Store
         holder_of(cluster, ON_SHARE).shell.quietly(command, timeout=READ_SECONDS)
 
 
-def find_lost_backups(lost_shares: Sequence[Share], declared: DeclaredData) -> list[str]:
-    """Return the `keep` paths that strict mode has destroyed with these shares."""
-    drill = declared.drill.spec
-    return [each for each in drill.keep if drill.strict and find_share(to_node_path(each, lost_shares), lost_shares)]
-
-
 def describe_backups_on(lost_shares: Sequence[Share], declared: DeclaredData) -> Iterator[Message]:
     """Say what became of a backup on the shares that have lost their data."""
     drill = declared.drill.spec
     for entry, path in zip(drill.keep, _list_keep_paths(declared), strict=True):
         name, share = declared.drill.kept_volumes.get(entry, entry), find_share(path, lost_shares)
-        if share and drill.strict:
-            yield message("the backup in {path} was lost with the share {share}", path=name, share=share.name)
-        elif share:
+        if share and drill.returns_backup:
             yield message("assumes that {path} is copied off the share {share}", path=name, share=share.name)
-    if lost_shares and not (drill.strict or drill.keep or drill.servers.sftp or drill.servers.s3):
-        names = [each.name for each in lost_shares]
-        yield message("assumes that the backup is not stored only on {shares:,}; --strict tests that", shares=names)
+        elif share:
+            yield message("the backup in {path} was lost with the share {share}", path=name, share=share.name)

@@ -9,7 +9,7 @@
 import copy as copying
 import math
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from fnmatch import fnmatchcase
@@ -91,6 +91,7 @@ class DataTracker:
         self.baseline = DataBaseline()
         self.lost_images = frozenset[str]()  # set by a disaster that destroys images
         self.lost_shares: list[Share] = []  # those whose data the disaster destroyed
+        self.lost_backups: Mapping[str, Sequence[str]] = {}  # by `keep` path, the machines that lost it for good
         self.databases = DatabaseTracker(declared, directory.with_name("databases"))
         self.notes: list[Message] = []  # set by `before_restore`
         self.lab_copy: LabCopy | None = None  # since the last backup
@@ -287,7 +288,7 @@ class DataTracker:
         """Run `data.change` for the next backup, which shows that the restored system accepts writes."""
         self._changed_for_backup = next_backup_number
         self._wiped_places, self._damage = set(), None
-        self.lost_shares = []
+        self.lost_shares, self.lost_backups = [], {}
         return commands.try_change_after_restore(self._declared, roles, next_backup_number)
 
     def wipe(self, cluster: Cluster) -> None:
@@ -297,7 +298,7 @@ class DataTracker:
         stores = [each for each in supported_stores if each.kind == "volume" or each.is_listed]
 
         def lose_backups() -> None:
-            if self._declared.drill.spec.strict:
+            if not self._declared.drill.spec.returns_backup:
                 share_loss.lose_backups(cluster, self._declared, stores, self.baseline.stores)
 
         with trace.hiding_command_output():
@@ -634,9 +635,9 @@ class DataTracker:
         file_groups = self._compare_copy(self._latest_scans[store.name, new_machine]).files.get(old_machine, ())
         drill = self._declared.drill.spec
         is_checked_bind = (store.kind == "bind" or bool(store.share)) and store.is_listed and not store.unsupported
-        # `keep` in drill.yaml lists the paths that hold backups. The lab copies them to a replacement, unless `strict`.
+        # `keep` in drill.yaml lists the paths that hold backups.
         is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)
-        is_backup_destination = is_in_keep and not drill.strict and not is_checked_bind
+        is_backup_destination = is_in_keep and drill.returns_backup and not is_checked_bind
         return is_backup_destination or (count_files(file_groups) > 0 and not any(map(damage_kind, file_groups)))
 
 

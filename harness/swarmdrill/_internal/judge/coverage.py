@@ -12,7 +12,7 @@ from typing import NamedTuple
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.data_model import Store
 from swarmdrill._internal.judge.databases import compare_databases
-from swarmdrill._internal.judge.evidence_order import Evidence, advise_on_doubt, find_losses, weigh
+from swarmdrill._internal.judge.evidence_order import Evidence, advise_on_doubt, weigh
 from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
@@ -52,12 +52,9 @@ def worst_rows(rows: Iterable[CoverageRow]) -> tuple[CoverageRow, ...]:
     )
 
 
-def find_unlisted_losses(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
-    """Warn of each lost store that `data:` does not list, and of damage to a database that it does not list."""
+def find_unlisted_damage(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
+    """Warn of damage to a database that `data:` does not list."""
     stores = checkpoints[-1].baseline.data.stores if checkpoints else ()
-    for store in (each for each in stores if each.policy == "unlisted"):
-        for loss in find_losses(store, checkpoints):
-            yield Reason(Cause.VOLUME_LOST, loss.text, loss.machine, evidence=loss.evidence, subject=loss.subject)
     for checkpoint in checkpoints[-1:]:
         failed_stores = {each.subject for each in checkpoint.assess().failures}
         for comparison in compare_databases(checkpoint.baseline, checkpoint.observation):

@@ -54,11 +54,13 @@ DATA_CAUSES = DATABASE_CAUSES.union(
 
 
 def check_data(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Check that every store and database under `data:` in drill.yaml is intact on the nodes where its tasks run."""
+    """Check that every listed database, and every store with data, is intact on the nodes where its tasks run."""
     for store in baseline.data.stores:
         if store.policy in ("files", "query"):
             findings = list(compare_store(store, baseline, now))
             yield from findings or _report_volatile_files(store, baseline, now)  # the latter only for an intact store
+        elif store.exclusion:
+            yield from _find_unlisted_losses(store, baseline, now)
     yield from compare_queries(None, baseline, now)  # the queries that belong to no store
     yield from check_databases(baseline, now)
     parts = list_restored_parts(baseline, now)
@@ -67,6 +69,28 @@ def check_data(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChe
     if now.data and now.data.unwatched and any(each.is_listed for each in parts):
         why = message("The lab could not watch the whole restore on {machines:,}", machines=now.data.unwatched)
         yield NotChecked(message("The data before the application started"), why)
+
+
+def _find_unlisted_losses(store: Store, baseline: Baseline, now: Observation) -> Iterator[Reason]:
+    """Yield what a store that `data:` does not list was seen to lose. Only listed data needs proof."""
+    for finding in compare_store(store, baseline, now):
+        if isinstance(finding, Reason):
+            yield (
+                finding if store.has_database else replace(finding, specific_advice=_advise_on_unlisted(finding, store))
+            )
+
+
+def _advise_on_unlisted(finding: Reason, store: Store) -> Message:
+    advice = finding.advice
+    if store.is_anonymous:
+        advice = message("Mount a named volume at {path}, and back that up.", path=store.target)
+    elif finding.cause is not Cause.DATA_WRONG_NODE:
+        advice = message("Back up and restore {store}, and list it under `data`.", store=str(store))
+    return message("{first} {second}", first=advice, second=offer_exclusion(store.exclusion))
+
+
+def offer_exclusion(setting: str) -> Message:
+    return message("Only if the data is disposable, add `{setting}`.", setting=setting)
 
 
 def list_restored_parts(baseline: Baseline, now: Observation) -> list[RestoredPart]:

@@ -53,6 +53,9 @@ class Store:
     never_ran: tuple[str, ...] = ()  # the services that would write to it, but did not run even before the backup
     is_unsearched: bool = False  # the search for databases in it failed
     refused_logins: tuple[str, ...] = ()  # the services whose unlisted databases in it refused the lab's login
+    # An unlisted store has one of these two, except in the recordings of earlier versions.
+    exemption: Text = ""  # why it may be lost
+    exclusion: str = ""  # it must survive, unless the user excludes it with this setting
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"
@@ -69,6 +72,10 @@ class Store:
     def is_listed(self) -> bool:
         """Whether the `data:` section of drill.yaml requires this store to survive."""
         return self.has_database or self.policy in ("files", "query")
+
+    @property
+    def must_survive(self) -> bool:
+        return self.is_listed or bool(self.exclusion)
 
     @property
     def compares_files(self) -> bool:

@@ -483,6 +483,8 @@ def weigh(evidence: Evidence) -> tuple[Coverage, str]:
     if evidence.store.policy == "excluded":
         return Coverage.EXCLUDED, ""
     result, why = next((result, why) for rule, result in ORDER_OF_EVIDENCE if (why := rule(evidence)))
+    if result is Coverage.LOST and evidence.store.exemption and not evidence.store.is_listed:
+        return Coverage.EXCLUDED, join_messages([evidence.store.exemption, why])
     if result is Coverage.RESTORED and evidence.survivors:
         restored = message("It is back on {machines:,}", machines=[each.machine for each in evidence.destroyed])
         return Coverage.NOT_EXERCISED, join_messages([_describe_survivors(evidence), restored])

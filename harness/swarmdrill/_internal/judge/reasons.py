@@ -194,15 +194,6 @@ class Cause(StrEnum):
             "Shorten the slowest steps, for example by compressing after Docker has restarted, or relax the target."
         ),
     )
-    VOLUME_LOST = (
-        "volume-lost",
-        Severity.WARNING,
-        "A volume or bind mount that `data` does not list lost its data.",
-        message(
-            "Back it up and list it under data, so that a loss fails the drill, or add it to data.exclude. If it is "
-            "anonymous, mount a named volume at its path."
-        ),
-    )
     KEEP_PATH_EMPTY = (
         "keep-path-empty",
         Severity.WARNING,

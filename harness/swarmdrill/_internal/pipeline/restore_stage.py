@@ -148,7 +148,7 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     """Copy the backup to the machines and let the swarm settle. Return what the restored swarm must match."""
     context = deployment.context
     with trace.phase("copy the backup back to the nodes"):
-        context.journal.assumptions += prepare_machines_for_restore(context)
+        context.journal.assumptions += prepare_machines_for_restore(context, is_rollback=disaster is None)
     unsettled_note = wait_until_settled(context.cluster, deployment.baseline) if disaster else None
     if unsettled_note:  # the swarm was still reacting to the disaster
         context.step_runner.add_remark(unsettled_note)

@@ -1,9 +1,9 @@
 """Give the machines what a restore needs, such as backup files, bind paths and images. Report these as assumptions,
 because after a real disaster the user would have to supply them.
 
-`keep` in drill.yaml lists the paths to which the backup writes. Except in strict mode, the lab saves the files in those
-paths and puts them back. The procedure itself has to restore what `data:` lists, so provisioning leaves those paths
-empty, and the upload skips a listed bind mount inside a `keep` path.
+`keep` in drill.yaml lists the paths to which the backup writes. The lab puts their files back only if the drill says
+that production copies them off the nodes. The procedure itself has to restore what `data:` lists, so provisioning
+leaves those paths empty, and the upload skips a listed bind mount inside a `keep` path.
 """
 
 from collections import defaultdict
@@ -14,14 +14,18 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.data.locations import paths_held_by, to_node_path, with_server_paths
 from swarmdrill._internal.data.share_loss import describe_backups_on
 from swarmdrill._internal.execution import prerequisites, provisioning
+from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.lab.servers.shares import find_share, list_shares, require_own
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline import backup_transfer
 from swarmdrill._internal.pipeline.context import DrillContext
 
 
-def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
-    """Provision the replacement machines and, except in strict mode, upload the backup. Return the assumptions."""
+def prepare_machines_for_restore(context: DrillContext, *, is_rollback: bool = False) -> list[Message]:
+    """Provision the replacement machines, and upload the backup if the drill allows that. Return the assumptions.
+
+    A rollback follows no disaster. It gets the backup because the lab may have rebuilt a node to change its engine.
+    """
     roles = context.roles
     assumptions: list[Message] = []
     replacements = [machine for machine in roles.cluster.machines if machine.name in roles.replacement_names]
@@ -36,7 +40,48 @@ def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
     assumptions += describe_backups_on(context.data_tracker.lost_shares, context.declared)
     if roles.predecessors:  # some replacements have new names and addresses
         context.monitor.start_network_probes()
-    return assumptions if context.spec.strict else [*_upload_backup(context), *assumptions]
+    if context.spec.returns_backup or (is_rollback and not context.spec.strict):
+        return [*_upload_backup(context), *assumptions]
+    context.data_tracker.lost_backups = _find_lost_backups(context)
+    return [*_describe_lost_backups(context), *assumptions]
+
+
+def _find_lost_backups(context: DrillContext) -> dict[str, list[str]]:
+    """Return, by `keep` path, the machines on which none of the last backup's files is left."""
+    roles, shares = context.roles, list_shares(context.cluster.lab)
+    backups, old_names = context.journal.backups[-1].machine_backups, _list_old_names(roles)
+
+    def list_lost_paths(machine: Machine) -> list[str]:
+        backup = backups.get(old_names[machine.name])
+        if backup is None or not backup.files:
+            return []
+        paths = paths_held_by(machine, context.spec.keep, shares)
+        identities = {file.identity for file in backup.files}
+        lost = []
+        for path in backup_transfer.changed_paths(backup, backup_transfer.list_files(machine, paths), paths):
+            if identities.isdisjoint(file.identity for file in backup_transfer.list_files(machine, [path])):
+                lost.append(path)
+        return lost
+
+    machines_by_path = defaultdict[str, list[str]](list)
+    for name, paths in sorted(roles.cluster.on_each(list_lost_paths, roles.all_machines).items()):
+        for path in paths:
+            machines_by_path[path].append(old_names[name])
+    return dict(machines_by_path)
+
+
+def _describe_lost_backups(context: DrillContext) -> Iterator[Message]:
+    lost_shares = context.data_tracker.lost_shares  # `describe_backups_on` reports the backups on these
+    for path, machines in context.data_tracker.lost_backups.items():
+        if not find_share(to_node_path(path, lost_shares), lost_shares):
+            name = context.request.drill.kept_volumes.get(path, path)
+            yield message("the backup in {path} was lost on {machines:,}", path=name, machines=machines)
+
+
+def _list_old_names(roles: MachineRoles) -> dict[str, str]:
+    """Map each machine's name to the one under which its backup is stored. A replacement may have a new name."""
+    old_names = {machine.name: machine.name for machine in roles.all_machines}
+    return old_names | {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
 
 
 def _list_spared_backups(context: DrillContext, *, has_lost_nodes: bool) -> list[str]:
@@ -63,9 +108,7 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
     listed = (each for each in context.data_tracker.baseline.stores if each.is_listed)
     data_binds = with_server_paths([each.path for each in listed if each.kind == "bind" or each.share], shares)
     skipped_binds = [each for each in data_binds if any(map(PurePosixPath(each).is_relative_to, keep_paths))]
-    # Backups are stored under the names from before the disaster, and a replacement machine may have a new name.
-    old_names = {machine.name: machine.name for machine in roles.all_machines}
-    old_names |= {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
+    old_names = _list_old_names(roles)
 
     def upload_and_list_changes(machine: Machine) -> Sequence[str]:
         backup = backups_by_old_name.get(old_names[machine.name])

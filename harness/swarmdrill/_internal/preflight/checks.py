@@ -1,6 +1,6 @@
 """Check everything about a drill that can be known without a lab, and collect all problems."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from operator import attrgetter
@@ -20,13 +20,9 @@ from swarmdrill._internal.lab.machines.provider import Provider
 from swarmdrill._internal.pipeline.monitoring import probe_counts
 from swarmdrill._internal.pipeline.proof_rule import find_acceptance_errors, warn_of_untested_data
 from swarmdrill._internal.preflight.init_scripts import check_init_scripts
+from swarmdrill._internal.preflight.lost_backups import find_lost_backups
 from swarmdrill._internal.preflight.needed_files import find_carried_file
-from swarmdrill._internal.preflight.procedure_checks import (
-    Flaw,
-    find_excluded_databases,
-    find_missing_files,
-    warn_of_lost_backups,
-)
+from swarmdrill._internal.preflight.procedure_checks import Flaw, find_excluded_databases, find_missing_files
 from swarmdrill._internal.preflight.service_step_checks import find_service_step_errors
 from swarmdrill._internal.preflight.share_checks import find_share_errors, find_unused_shares
 from swarmdrill._internal.preflight.uncovered import find_uncovered
@@ -35,7 +31,7 @@ from swarmdrill._internal.request.backup_services.recognition import warn_of_ope
 from swarmdrill._internal.request.carried_scripts import find_script_warnings
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.doubtful_values import find_doubtful_values
-from swarmdrill._internal.request.drill_file import Drill, LoadedDrill, Step
+from swarmdrill._internal.request.drill_file import DisasterName, Drill, LoadedDrill, Step
 from swarmdrill._internal.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.request.file_sizes import require_copyable_size
 from swarmdrill._internal.request.image_archives import require_loadable
@@ -101,13 +97,16 @@ def check_drill(
     host_mode_ports: bool,
     use_stand_ins: bool = False,
     causes_disasters: bool = True,
+    selected_disasters: Collection[DisasterName] = (),
 ) -> Preflight:
     """Load the stacks, adapt them to the lab and check them. Nothing is started, pulled or written.
 
     `host_mode_ports` publishes every port in host mode. `use_stand_ins` replaces service images with a stub server.
+    Without `selected_disasters`, the run causes all of the drill's.
     """
     result = Preflight()
     spec = drill.spec  # the parsed contents of drill.yaml
+    disasters = selected_disasters or spec.disaster_names
     provider = registry.selected_provider(settings)
     with result.collect_problems():
         drill.require_files()
@@ -171,15 +170,17 @@ def check_drill(
             daemon, (has_own_kernel, _why) = daemon_json.load_daemon_config(settings), provider.can(OWN_CLOCK)
             result.problems += find_share_errors(declared, daemon, has_own_kernel=has_own_kernel)
         result.problems += redirection.find_redirect_errors(drill, result.stacks)
+        uncovered = find_uncovered(declared, lab.image_sources)
         if causes_disasters:
-            result.warnings += [*warn_of_untested_data(declared, lab.nodes), *warn_of_lost_backups(declared)]
+            result.problems += uncovered.describe_errors(uncovered.find_destroyed(disasters, lab.nodes))
+            result.warnings += warn_of_untested_data(declared, lab.nodes)
+            result.add_flaws(find_lost_backups(declared, disasters, lab.nodes))
             result.add_flaws(find_excluded_databases(declared))
-        result.warnings += declared.warnings(causes_disasters=causes_disasters)
+        result.warnings += declared.warnings()
         result.warnings += find_unused_shares(declared)
         shared_stores = {each.name for each in declared.mounts if declared.shared_path_of(each.name)}
         result.warnings += find_refused_mounts(result.stacks, image_sources)
-        uncovered = find_uncovered(declared, lab.image_sources)
-        result.warnings += uncovered.warnings_without_drill_file() if drill.is_generated else uncovered.warnings()
+        result.warnings += uncovered.warnings()
         result.warnings += host_warnings.find_foreign_images(result.stacks, image_sources)
         if not provider.can(OWN_CLOCK)[0]:  # the nodes share this host's kernel
             result.warnings += host_warnings.find_kernel_warnings(result.stacks, lists_data=declared.lists_data)

@@ -1,5 +1,5 @@
-"""Find what would keep a drill from testing its procedure, without a lab: missing files, backups that do not outlast
-a disaster, and databases whose data is excluded.
+"""Find what would keep a drill from testing its procedure, without a lab: missing files, and databases
+whose data is excluded.
 
 Only what cannot work is a problem. Whatever a step might still put right is a warning.
 """
@@ -12,15 +12,11 @@ from pathlib import PurePosixPath
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.preflight.needed_files import find_uncarried_files
-from swarmdrill._internal.request.carried_scripts import read_carried_scripts
 from swarmdrill._internal.request.databases import DatabaseEntry
 from swarmdrill._internal.request.declared import DeclaredData, Mount
-from swarmdrill._internal.request.disaster_traits import DataImpact, Loss, LostMachines, traits_of
-from swarmdrill._internal.request.drill_file import DisasterName, LoadedDrill, Step
-from swarmdrill._internal.request.fields import On
+from swarmdrill._internal.request.drill_file import LoadedDrill, Step
 from swarmdrill._internal.request.stacks.resolved import KeyPath
 
-_SENDS_FILES = re.compile(r"\b(ssh|scp|sftp|rsync|rclone|ftp|curl|wget|nc|mount|aws|mc|s3)\b|://")
 _DATA_DIRECTORY = re.compile(r"/var/lib/(postgresql/data|mysql)|/data/db|/bitnami/(postgresql|mysql|mariadb|mongodb)")
 _REDIS_DIRECTORY = re.compile(r"/data|/bitnami/(redis|valkey)/data")
 
@@ -51,38 +47,7 @@ def find_missing_files(drill: LoadedDrill, steps_by_key: Mapping[KeyPath, Sequen
         yield Flaw(drill.file.error_at(("carry",) if spec.carry else ("backup",), text).message, is_certain)
 
 
-def warn_of_lost_backups(declared: DeclaredData) -> Iterator[Message]:
-    """Name the disasters that destroy every place to which the backup can have written."""
-    drill = declared.drill.spec
-    if drill.procedure or drill.keep or drill.servers.endpoints or declared.share_plan.shares or drill.lab.allow:
-        return
-    scripts = read_carried_scripts(declared.drill)
-    if any(map(_SENDS_FILES.search, [*(each.run for each in drill.backup), *scripts])):
-        return
-    fatal = [each for each in drill.disaster_names if all(_loses_output(each, step, declared) for step in drill.backup)]
-    if fatal:
-        yield message(
-            "The backup will not outlast {disasters:,}, so there is nothing to restore. If you copy it off the nodes, "
-            "add its directory or volume to `keep`. If it goes to a server, add that to `servers`.",
-            disasters=[each.value for each in fatal],
-        )
-
-
-def _loses_output(disaster: DisasterName, step: Step, declared: DeclaredData) -> bool:
-    traits = traits_of(disaster)
-    if step.service:
-        if not declared.drill.spec.lab.is_isolated:  # its settings may name a server outside the lab
-            return False
-        mounts = _list_writable_mounts(step.service, declared)
-        listed = declared.resolve_stores(*declared.data.binds)
-        is_wiped = bool(mounts) and all(each.kind == "volume" or each.name in listed for each in mounts)
-        return traits.loss is Loss.EVERYTHING or (traits.data is DataImpact.ALL_LOST and is_wiped)
-    if step.on == On.CLIENT or traits.machines is not LostMachines.ALL_MANAGERS:
-        return False
-    return traits.loss is Loss.EVERYTHING or not step.on.startswith(("worker", On.ALL))
-
-
-def _list_writable_mounts(service: str, declared: DeclaredData) -> list[Mount]:
+def list_writable_mounts(service: str, declared: DeclaredData) -> list[Mount]:
     mounts = (each for each in declared.mounts if each.service in declared.resolve_services(service))
     return [each for each in mounts if not each.read_only and not each.unsupported_reason]
 
@@ -91,7 +56,7 @@ def find_excluded_databases(declared: DeclaredData) -> Iterator[Flaw]:
     """Yield each listed database whose data is in an excluded store. A drill can never prove that store."""
     rule, excluded = read_proof_rule(declared), declared.resolve_stores(*declared.data.exclude)
     for number, entry in enumerate(declared.data.databases):
-        mounts = _list_writable_mounts(entry.service, declared)
+        mounts = list_writable_mounts(entry.service, declared)
         holders = [each for each in mounts if _holds_data(each, entry, declared)]
         are_all_excluded = all(each.name in excluded for each in mounts)
         stores = [each.name for each in (holders or mounts) if each.name in excluded]

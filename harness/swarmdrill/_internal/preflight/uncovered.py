@@ -4,48 +4,68 @@
 """
 
 import os
-import re
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.request.declared import DeclaredData, Mount, anonymous_volume_name, why_bind_unsupported
+from swarmdrill._internal.data.exemptions import describe_exclusion, why_exempt
+from swarmdrill._internal.judge.data import offer_exclusion
+from swarmdrill._internal.request.declared import DeclaredData, Mount, anonymous_volume_name
+from swarmdrill._internal.request.disaster_traits import DataImpact, LostMachines, traits_of
+from swarmdrill._internal.request.drill_file import DisasterName
 from swarmdrill._internal.request.stacks import binds
 from swarmdrill._internal.request.stacks.images import ImageSources
-from swarmdrill._internal.request.stacks.needs import is_bound_volume
-from swarmdrill._internal.request.stacks.resolved import Model, section
-
-_SOCKET = re.compile(r".*\.sock(et)?")
-# System paths that hold no data of a service, provided that it mounts them read-only.
-_READ_ONLY_SYSTEM_PATH = re.compile(
-    r"/(etc/(ca-certificates|machine-id|os-release|pki|shadow|ssl|ssl/certs)|"
-    r"etc/ssl/certs/ca-[\w.-]+|(usr/(share|src|include)|var/log|var/lib/dbus)(/.*)?)"
-)
-# Temporary directories, which images declare as volumes so that they work with a read-only root file system.
-_TEMPORARY_PATH = re.compile(r"/(var/)?(run|tmp)(/.*)?")
+from swarmdrill._internal.request.stacks.placement import Nodes, eligible_nodes, required_node_count
+from swarmdrill._internal.request.stacks.resolved import Model
 
 
 @dataclass(frozen=True)
 class UncoveredData:
-    """The mounts that `data:` does not mention, by kind. A drill cannot check the files of `remote_volumes`."""
+    """The mounts that hold data, and that `data:` does not mention."""
 
+    declared: DeclaredData
+    mounts: Sequence[Mount]  # the writable ones in the stack files
+    image_volumes: Sequence[Mount]  # many stay empty, such as MongoDB's /data/configdb, so the lab judges them
     nested_anonymous_volumes: Mapping[Mount, Mount]  # each with the listed volume or bind mount that it lies inside
-    anonymous_volumes: Collection[str]
-    named_volumes: Collection[str]
-    remote_volumes: Collection[str]
-    binds: Collection[str]
 
-    def warnings_without_drill_file(self) -> Iterator[Message]:
-        if names := [*self.named_volumes, *self.anonymous_volumes, *self.remote_volumes, *self.binds]:
+    def find_destroyed(self, disasters: Collection[DisasterName], nodes: Nodes) -> list[Mount]:
+        """Return the mounts that one of the `disasters` destroys, wherever their tasks may run."""
+        drill, services = self.declared.drill.spec, _list_services(self.declared)
+        destroyed = []
+        for mount in self.mounts:
+            service = services[mount.service]
+            is_absent = mount.kind == "volume" and not required_node_count(service)  # Docker creates it for a task
+            if mount.unsupported_reason or is_absent:
+                continue
+            holders = () if self.declared.shared_path_of(mount.name) else eligible_nodes(service, nodes) or nodes
+            if any(_destroys(name, drill.victims.get(name, ""), holders) for name in disasters):
+                destroyed.append(mount)
+        return destroyed
+
+    def describe_errors(self, mounts: Collection[Mount]) -> Iterator[Message]:
+        """Yield the error for each kind of store among `mounts`, with its place in drill.yaml."""
+        for text in self.describe(mounts):
+            yield self.declared.drill.file.error_at(("data",), text).message
+
+    def describe(self, mounts: Collection[Mount]) -> Iterator[Message]:
+        """Say for each kind of store among `mounts` how to list it, and how to exclude it."""
+        entries_by_advice = defaultdict[Message, set[str]](set)
+        for mount in mounts:
+            is_bind = mount.kind == "bind"
+            entry = binds.path_to_entry(mount.name, self.declared.drill.directory) if is_bind else mount.name
+            entries_by_advice[_advise(mount)].add(entry)
+        for advice, entries in entries_by_advice.items():
             yield message(
-                "With --stack, the decision does not depend on the data in {names:,}. "
-                "To check it, write a drill file with `swarmdrill init`, and pass that with --drill.",
-                names=names,
+                "The drill neither lists nor excludes {names:,}. {advice} {offer}",
+                names=sorted(entries),
+                advice=advice,
+                offer=offer_exclusion(describe_exclusion(sorted(entries), self.declared)),
             )
 
     def warnings(self) -> Iterator[Message]:
+        """Yield the gaps that no disaster reveals, or that only a lab can confirm."""
         nested_by_outer = defaultdict[Mount, list[Mount]](list)
         for inner, outer in self.nested_anonymous_volumes.items():
             nested_by_outer[outer].append(inner)
@@ -67,47 +87,62 @@ class UncoveredData:
                 name=outer.name,
                 parent=outer.target,
             )
-        if self.anonymous_volumes:
+        if self.declared.drill.is_generated:  # the remaining advice needs a drill file
+            return
+        if self.image_volumes:
             yield message(
                 "These anonymous volumes start empty in every new task: {names:,}. "
                 "Mount named volumes there, or add them to data.exclude.",
-                names=self.anonymous_volumes,
+                names=sorted(mount.name for mount in self.image_volumes),
             )
-        if self.named_volumes:
-            yield message(
-                "The drill does not check these volumes: {names:,}. Add them to data.volumes or data.exclude.",
-                names=self.named_volumes,
-            )
-        if self.remote_volumes:
+        if remote_volumes := {mount.name for mount in self.mounts if mount.unsupported_reason}:
             yield message(
                 "The drill does not check these volumes, which are not on the node's disk: {names:,}. "
                 "Cover them with data.queries, or add them to data.exclude.",
-                names=self.remote_volumes,
-            )
-        if self.binds:
-            yield message(
-                "The drill does not check these bind mounts: {names:,}. Add them to data.binds or data.exclude.",
-                names=self.binds,
+                names=sorted(remote_volumes),
             )
 
 
-def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredData:
-    """Compare the stacks' mounts and their images' volumes with `data:`. System paths and sockets are left out."""
-    mounts = [*declared.mounts, *_image_volumes(declared, images)]
+def _advise(mount: Mount) -> Message:
+    if mount.unsupported_reason:
+        return message("That data is not on the node's disk, so check it with data.queries.")
+    if mount.is_anonymous:
+        return message("An anonymous volume starts empty in every new task. Mount a named volume, and list that.")
+    if mount.kind == "bind":
+        return message(
+            "List that data under data.binds. Mount configuration read-only, and put a backup's destination in `keep`."
+        )
+    return message("List that data under data.volumes, or a backup's destination in `keep`.")
+
+
+def _destroys(disaster: DisasterName, victim: str, holders: Collection[str]) -> bool:
+    """Return whether a built-in disaster can destroy a store on one of the `holders`. A share has none."""
+    traits = traits_of(disaster)
+    if traits.data is DataImpact.ALL_LOST or traits.machines is LostMachines.NONE:
+        return traits.data is DataImpact.ALL_LOST
+    role = "worker" if traits.machines is LostMachines.ONE_WORKER else "manager"
+    return victim in holders if victim else any(name.startswith(role) for name in holders)
+
+
+def find_uncovered(declared: DeclaredData, images: ImageSources | None = None) -> UncoveredData:
+    """Compare the stacks' mounts with `data:`, and also the volumes that their `images` declare."""
+    image_volumes = [*_image_volumes(declared, images)] if images else []
+    mounts_by_store = defaultdict[str, list[Mount]](list)
+    for mount in (*declared.mounts, *image_volumes):
+        mounts_by_store[mount.name].append(mount)
     excluded = declared.excluded_stores
-    covered = _covered_names(declared, mounts, excluded)
-    handled = covered | excluded | _volumes_at_system_paths(declared)  # the names that need no warning
-    handled |= declared.resolve_stores(*declared.drill.spec.keep)  # a destination is not data
-    nested = _find_nested_anonymous_volumes(mounts, covered, excluded)  # these get a more specific warning
-    uncovered = [each for each in mounts if not (each.name in handled or each in nested or _is_system_mount(each))]
-    named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]
-    bind_paths = [each.name for each in uncovered if each.kind == "bind"]
+    with_data = []
+    for name, mounts in mounts_by_store.items():
+        if name not in excluded and not why_exempt(mounts, declared):
+            with_data += [mount for mount in mounts if not mount.read_only]
+    covered = _covered_names(declared, with_data)
+    nested = _find_nested_anonymous_volumes([*declared.mounts, *image_volumes], covered, excluded)
+    uncovered = [mount for mount in with_data if mount.name not in covered and mount not in nested]
     return UncoveredData(
+        declared,
+        mounts=[mount for mount in uncovered if mount not in image_volumes],
+        image_volumes=[mount for mount in uncovered if mount in image_volumes],
         nested_anonymous_volumes=nested,
-        anonymous_volumes=sorted({each.name for each in uncovered if _is_anonymous(each)}),
-        named_volumes=sorted({each.name for each in named if not each.unsupported_reason}),
-        remote_volumes=sorted({each.name for each in named if each.unsupported_reason}),  # not on the node's disk
-        binds=sorted({binds.path_to_entry(path, declared.drill.directory) for path in bind_paths}),  # as in drill.yaml
     )
 
 
@@ -117,31 +152,48 @@ def _find_nested_anonymous_volumes(mounts: list[Mount], covered: set[str], exclu
     mount_at = {(each.service, each.target): each for each in reversed(mounts)}
     nested = {}
     for mount in mounts:
-        if _is_anonymous(mount) and mount.name not in excluded:
+        if mount.is_anonymous and mount.name not in excluded:
             outer = _innermost_enclosing_mount(mount, mount_at)
-            if outer and outer.name in covered and not _is_anonymous(outer):
+            if outer and outer.name in covered and not outer.is_anonymous:
                 nested[mount] = outer
     return nested
 
 
-def _covered_names(declared: DeclaredData, mounts: Collection[Mount], excluded: Collection[str]) -> set[str]:
-    """Return the names of the stores that `data:` lists or queries."""
+def _covered_names(declared: DeclaredData, mounts: Collection[Mount]) -> set[str]:
+    """Return the names of the stores that `data:` lists or queries. `mounts` are the writable ones with data."""
     names = declared.resolve_stores(*declared.data.volumes, *declared.data.binds)
+    listed_paths = [_path_of(mount) for mount in declared.mounts if mount.name in names and _path_of(mount)]
+    for mount in mounts:
+        if any(map(PurePosixPath(_path_of(mount)).is_relative_to, listed_paths)):
+            names.add(mount.name)
     for query in declared.data.queries:
         names |= declared.stores_for_query(query)
-        if query.volume is None:  # it covers every mount of its service that is not excluded
-            services = declared.resolve_services(query.service)
-            names |= {each.name for each in mounts if each.service in services and each.name not in excluded}
-    # Only a lab shows which mount holds a database. The coverage table has a row for each of the others.
-    services = {name for each in declared.data.databases for name in declared.resolve_services(each.service)}
-    return names | {each.name for each in mounts if each.service in services and not each.read_only} - {*excluded}
+        own = [mount for mount in mounts if mount.service in declared.resolve_services(query.service)]
+        named = {mount.name for mount in own if not mount.is_anonymous}
+        if query.volume is None and len(named) <= 1:  # otherwise it is unclear which one it reads
+            names |= {mount.name for mount in own}
+    for database in declared.data.databases:
+        own = [mount for mount in mounts if mount.service in declared.resolve_services(database.service)]
+        if database.sqlite:
+            own = [mount for mount in own if PurePosixPath(database.sqlite).is_relative_to(mount.target)]
+        names |= {mount.name for mount in own}  # only a lab shows which of a server's mounts hold its data
+    return names
+
+
+def _path_of(mount: Mount) -> str:
+    return mount.name if mount.kind == "bind" else mount.bound_path
+
+
+def _list_services(declared: DeclaredData) -> dict[str, Model]:
+    services: dict[str, Model] = {}
+    for stack_name, stack in declared.stacks.items():
+        services |= {f"{stack_name}_{key}": service for key, service in stack.services.items()}
+    return services
 
 
 def _image_volumes(declared: DeclaredData, images: ImageSources) -> Iterator[Mount]:
     """Yield the anonymous volume that Docker adds for each VOLUME of an image at which the stack mounts nothing."""
-    services: dict[str, Model] = {}
-    for stack_name, stack in declared.stacks.items():
-        services |= {f"{stack_name}_{key}": service for key, service in stack.services.items()}
+    services = _list_services(declared)
     paths_by_image = images.volume_paths({str(each["image"]) for each in services.values() if each.get("image")})
     for name, service in services.items():
         volume_paths = {_normalize_path(each) for each in paths_by_image.get(str(service.get("image")), ())}
@@ -161,26 +213,3 @@ def _normalize_path(path: str) -> str:
 def _innermost_enclosing_mount(mount: Mount, mount_at: Mapping[tuple[str, str], Mount]) -> Mount | None:
     places = ((mount.service, str(parent)) for parent in PurePosixPath(mount.target).parents)  # innermost first
     return next((mount_at[place] for place in places if place in mount_at), None)
-
-
-def _volumes_at_system_paths(declared: DeclaredData) -> set[str]:
-    """Return the named volumes that only bind one of the node's system directories (`o: bind` in `driver_opts`)."""
-    names = []
-    for stack_name, stack in declared.stacks.items():
-        for key, volume in section(stack.file.data, "volumes").items():
-            if volume and is_bound_volume(volume) and why_bind_unsupported(volume["driver_opts"]["device"]):
-                names.append(f"{stack_name}_{key}")  # a bind is unsupported only if its path is a system path
-    return declared.resolve_stores(*names)
-
-
-def _is_anonymous(mount: Mount) -> bool:
-    return mount.kind == "volume" and mount.name == anonymous_volume_name(mount.service, mount.target)
-
-
-def _is_system_mount(mount: Mount) -> bool:
-    """Return whether a mount holds no service data: it is a temporary directory, a system path or a socket."""
-    if mount.kind != "bind":
-        return _is_anonymous(mount) and bool(_TEMPORARY_PATH.fullmatch(mount.target))
-    only_reads_system_files = mount.read_only and _READ_ONLY_SYSTEM_PATH.fullmatch(mount.name)
-    is_part_of_node_system = bool(mount.unsupported_reason)  # the only reason why a bind mount can be unsupported
-    return bool(is_part_of_node_system or only_reads_system_files or _SOCKET.fullmatch(mount.name))

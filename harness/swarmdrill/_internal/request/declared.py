@@ -48,6 +48,11 @@ class Mount:
     target: str = ""  # the path in the container
     read_only: bool = False
     bound_path: str = ""  # the directory that a volume with `o: bind` stands for
+    is_in_memory: bool = False  # a volume of the type tmpfs
+
+    @property
+    def is_anonymous(self) -> bool:
+        return self.kind == "volume" and self.name == anonymous_volume_name(self.service, self.target)
 
 
 def anonymous_volume_name(service: str, target: str) -> str:
@@ -96,7 +101,8 @@ def _parse_mount(entry: Model, stack: str, service: str, compose: ComposeFile) -
     name = str(volume.get("name") or (source if volume.get("external") else prefixed))
     bound_path = volume["driver_opts"]["device"] if is_bound_volume(volume) else ""
     why = why_volume_unsupported(volume)
-    return make_mount("volume", name, aliases=(source, prefixed), unsupported_reason=why, bound_path=bound_path)
+    mount = make_mount("volume", name, aliases=(source, prefixed), unsupported_reason=why, bound_path=bound_path)
+    return replace(mount, is_in_memory=section(volume, "driver_opts").get("type") == "tmpfs")
 
 
 class DeclaredData:
@@ -212,11 +218,8 @@ class DeclaredData:
                 text = message("{name} needs a local volume, or a bind mount listed under data.", name=disaster.value)
                 yield self.drill.file.error_at(("disasters", number), text).message
 
-    def warnings(self, *, causes_disasters: bool = True) -> Iterator[Message]:
-        """Yield the reasons why the drill could pass without having restored any data."""
-        disasters = [traits_of(each) for each in self.drill.spec.disaster_names if causes_disasters]
-        if not self.lists_data and any(each.hits_only_data for each in disasters):
-            yield message("A lost volume fails the drill only if data.volumes lists it.")
+    def warnings(self) -> Iterator[Message]:
+        """Yield the entries that only a lab can match with a store."""
         listed_stores = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
         for name in sorted(listed_stores - self._mounts_by_name.keys()):  # given as a path in a container
             yield message("The stacks mount nothing at {name}, so its image must declare that VOLUME.", name=name)
@@ -229,10 +232,6 @@ class DeclaredData:
             checkable = [each for each in mounts if not each.read_only and not each.unsupported_reason]
             if len([each for each in checkable if each.name not in self.kept_volumes]) > 1:
                 yield message("{service} has several mounts. Name the one that it reads in volume.", service=service)
-        if self.drill.spec.strict and self.drill.spec.keep and any(each.may_lose_local_backups for each in disasters):
-            yield message(
-                "Strict mode does not return the `keep` paths of a lost node. Store the backup off the nodes."
-            )
 
     @property
     def lists_data(self) -> bool:
@@ -258,6 +257,8 @@ class DeclaredData:
         """Yield at most one error. `entry` in `data.<list_name>` matches `stores`; exactly one must suit that list."""
         if list_name == "exclude" and canonical_image(entry) in map(canonical_image, self.images.values()):
             return  # `data.exclude` may also name an image
+        if list_name == "exclude" and not stores and self.drill.has_other_services:
+            return  # only a lab shows their stores
         # Accept a name that no stack mounts: it may be an image's VOLUME, which only a lab can confirm.
         candidates = {name: self._mounts_by_name.get(name) or Mount("volume", name, service="") for name in stores}
         matches = _allowed_mounts(list_name, candidates)

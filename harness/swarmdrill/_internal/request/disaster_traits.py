@@ -70,10 +70,6 @@ class DisasterTraits:
         """Whether it can destroy a whole volume or bind mount, so that only a complete backup brings that back."""
         return self.data in (DataImpact.PARTLY_LOST, DataImpact.ALL_LOST)
 
-    @property
-    def may_lose_local_backups(self) -> bool:
-        return self.machines in (LostMachines.ONE_WORKER, LostMachines.ALL_MANAGERS)
-
 
 def traits_of(disaster: DisasterName) -> DisasterTraits:
     return _BUILT_IN[disaster] if isinstance(disaster, Disaster) else _CUSTOM

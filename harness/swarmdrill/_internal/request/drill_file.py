@@ -697,10 +697,12 @@ class Drill(_Section):
     name of an entry point."""
     backup: list[Step] = []
     """Your backup. Required without `procedure`, except by `upgrade`."""
-    # The paths and volumes that the backup writes to. Unless `strict` is set, the lab puts them back after a disaster.
     keep: list[_KeptPath] = []
-    """Absolute paths and [volumes](docs/certify.md#a-volume-as-the-destination) that are saved after the backup and put
-    back before the restore."""
+    """The absolute paths and [volumes](docs/certify.md#a-volume-as-the-destination) that the backup writes to. A
+    disaster that destroys their disk destroys them too."""
+    copied_off: bool = False
+    """Production copies the `keep` paths off their node or share, so the lab [puts them
+    back](docs/certify.md#where-the-backup-is-stored) before the restore."""
     restore: list[Step] = []
     """Your restore. Required without `procedure`, except by `upgrade`."""
     disasters: list[Annotated[_ListedDisaster, WrapValidator(_parse_disaster)]] = Field(
@@ -709,7 +711,8 @@ class Drill(_Section):
     """[Built-in disasters](docs/drill-yaml.md#disasters) or [your own](docs/drill-yaml.md#custom). Each runs in its own
     lab."""
     strict: bool = False
-    """Return nothing from a lost disk, as [`--strict`](docs/data.md#assumptions-and-strict-mode) does."""
+    """Return nothing from a lost disk, not even configuration files, as
+    [`--strict`](docs/data.md#assumptions-and-strict-mode) does."""
     probes: list[Probe] = []
     """Checks that users are served."""
     judge: JudgeSection = JudgeSection()
@@ -790,6 +793,11 @@ class Drill(_Section):
         return bool(self.backup or self.restore) or self.procedure is not None
 
     @property
+    def returns_backup(self) -> bool:
+        """Whether the lab puts back the `keep` paths after a disaster."""
+        return bool(self.keep) and self.copied_off and not self.strict
+
+    @property
     def disaster_names(self) -> list[DisasterName]:
         return [_name_of(each) for each in self.disasters]
 
@@ -844,6 +852,11 @@ class LoadedDrill:
         self.file, self.spec = file, spec
         self.directory = file.path.parent
         self.kept_volumes = kept_volumes or {}  # by the path that has replaced each under `keep`
+
+    @property
+    def has_other_services(self) -> bool:
+        """Whether the swarm may run services that are in none of the stacks."""
+        return self.spec.has_setup_steps
 
     @property
     def image_names(self) -> list[str]:

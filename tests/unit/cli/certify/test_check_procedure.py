@@ -21,9 +21,12 @@ DRILL = {
     "lab": {"network": "isolated"},
     "backup": [{"run": "save"}],
     "restore": [{"run": "load"}],
+    "data": {"exclude": ["rows", "backups"]},
 }
 DATA_LOST = {"disasters": ["volumes-lost"]}
-EXCLUDED = {"databases": ["db"], "exclude": ["rows"]}
+EXCLUDED = {"databases": ["db"], "exclude": ["rows", "backups"]}
+KEPT = {"keep": ["/srv/backup"], "disasters": ["all-managers-lost"]}
+COPIED_OFF = {"keep": ["/srv/backup"], "copied_off": True}
 
 
 @pytest.fixture(autouse=True)
@@ -85,15 +88,31 @@ def test_files_that_a_script_needs(script, needed):
         ),
         ({"restore": [{"run": "lib/nested.sh"}]}, {"carry": ["lib"]}, 0, "A step names lib/nested.sh"),
         ({"restore": [{"run": "./common.sh"}]}, {"restore": [{"run": "./common.sh", "service": "db"}]}, 0, "common.sh"),
-        ({"disasters": ["all-managers-lost"]}, {"keep": ["/srv/backup"]}, 0, "will not outlast all-managers-lost"),
+        ({"disasters": ["all-managers-lost"]}, COPIED_OFF, 0, "will not outlast all-managers-lost"),
+        (KEPT, COPIED_OFF, 2, "add `copied_off: true`"),
+        (KEPT, {"backup": [{"run": "save", "on": "client"}]}, 2, "The only backup"),
+        (KEPT, {"backup": [{"run": "rsync -a /srv/backup client:"}]}, 2, "The only backup"),
+        (KEPT, {"disasters": ["one-manager-lost"]}, 2, "The only backup"),
+        (KEPT | {"backup": [{"run": "save", "on": "all"}]}, {"lab": {"workers": 1}}, 2, "The only backup"),
+        (KEPT | COPIED_OFF | {"strict": True}, {"strict": False}, 0, "Strict mode does not return"),
         ({"disasters": ["everything-lost"]}, {"backup": [{"run": "save", "on": "client"}]}, 0, "will not outlast"),
         ({"disasters": ["new-machines"]}, {"backup": [{"run": "scp a client:"}]}, 0, "will not outlast"),
         (DATA_LOST | {"backup": [{"service": "saver", "run": "save"}]}, {"keep": ["backups"]}, 0, "will not outlast"),
         ({"faults": ["destination-full"]}, {"keep": ["/srv/backup"]}, 0, "cannot cause destination-full"),
         ({"faults": ["share-unmounted"]}, {"faults": ["killed"]}, 0, "cannot cause share-unmounted"),
-        (DATA_LOST | {"data": EXCLUDED}, {"data": {"exclude": ["rows"]}}, 2, "data.exclude lists app_rows"),
-        (DATA_LOST | {"data": EXCLUDED, "version": 1}, {"data": {"databases": ["db"]}}, 2, "data.exclude lists"),
-        (DATA_LOST | {"data": EXCLUDED | {"accept_unproven": ["rows"]}}, {"data": {}}, 0, "data.exclude lists"),
+        (DATA_LOST | {"data": EXCLUDED}, {"data": DRILL["data"]}, 2, "data.exclude lists app_rows"),
+        (
+            DATA_LOST | {"data": EXCLUDED, "version": 1},
+            {"data": {"databases": ["db"], "exclude": ["backups"]}},
+            2,
+            "data.exclude lists",
+        ),
+        (
+            DATA_LOST | {"data": EXCLUDED | {"accept_unproven": ["rows"]}},
+            {"data": DRILL["data"]},
+            0,
+            "data.exclude lists",
+        ),
     ],
 )
 def test_flaw_is_refused_only_if_it_is_certain(capsys, flawed, fix, status, text):

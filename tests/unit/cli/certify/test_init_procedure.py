@@ -18,7 +18,7 @@ services:
   db:
     image: nginx
     ports: ["8080:80"]
-    volumes: ["rows:/rows", "/srv/uploads:/uploads", "/var/run/docker.sock:/s", "/etc/letsencrypt:/tls"]
+    volumes: ["rows:/rows", "/srv/uploads:/uploads", "/var/run/docker.sock:/s", "/etc/letsencrypt:/tls:ro"]
     deploy: {placement: {constraints: [node.hostname == db-01, node.role == worker]}}
 volumes: {rows: {}}
 """
@@ -43,6 +43,14 @@ def test_restic_repository_is_a_local_directory_if_the_host_has_no_apt():
     assert read_drill(Path("drill.yaml")).spec.keep == ["/srv/restic"]
     assert "\nRESTIC_REPOSITORY=/srv/restic\n" in Path("swarm-backup/backup.conf").read_text()
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
+
+
+def test_the_user_decides_about_writable_data_that_the_backup_skips(capsys):
+    Path("my stack.yml").write_text(STACK.replace(":ro", ""))
+    assert main(["init"]) == ExitStatus.GOOD
+    assert "`data: {exclude: [/etc/letsencrypt]}`" in capsys.readouterr().err
+    assert main(CHECK_COMMAND) == ExitStatus.BAD_REQUEST
+    assert not read_drill(Path("drill.yaml")).spec.copied_off
 
 
 def test_the_drill_calls_the_scripts_and_their_settings_fit_the_stack(monkeypatch):

@@ -114,7 +114,7 @@ def test_unread_path_lacks_proof_only_if_it_can_hold_data(make_certificate: Make
 def test_summary_with_many_remarks_hides_no_assumption_or_warning(
     make_certificate: MakeCertificate, assumption_count: int, warning_count: int, has_faults: bool
 ) -> None:
-    causes = [Cause.HOT_COPY, Cause.VOLUME_LOST, Cause.KEEP_PATH_EMPTY, Cause.DIFFERENT_MOMENTS][:warning_count]
+    causes = [Cause.HOT_COPY, Cause.NEWER_STILL_RAN, Cause.KEEP_PATH_EMPTY, Cause.DIFFERENT_MOMENTS][:warning_count]
     assumptions = [f"assumes {number}" for number in range(assumption_count)]
     reasons = [finding(each, "two\nlines") for each in causes]
     outcome = replace(COLD_BACKUP, reasons=reasons, assumptions=assumptions, remarks=["skipped"] if causes else [])

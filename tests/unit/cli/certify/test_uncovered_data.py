@@ -1,6 +1,4 @@
-"""`init` and `certify --check` warn of uncovered mounts: those that the drill neither checks nor excludes, so that
-their loss would go unnoticed.
-"""
+"""`certify --check` refuses, and `init` names, the mounts that the drill neither lists nor excludes."""
 
 import io
 import json
@@ -8,6 +6,7 @@ import tarfile
 from pathlib import Path
 
 import pytest
+import yaml
 
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.host.host import Host
@@ -25,12 +24,14 @@ DATA_PATH = "/var/lib/postgresql/data"
 # Mounts `rows` one level above DATA_PATH. The database then ends up in the image's anonymous volume, not in `rows`.
 PARENT_MOUNT = "rows:/var/lib/postgresql"
 AMBIGUOUS_QUERY_WARNING = "warning: app_db has several mounts. Name the one that it reads in volume."
-ANONYMOUS_CACHE_WARNING = "These anonymous volumes start empty in every new task: app_db:/cache. "
+UNCOVERED_CACHE = "neither lists nor excludes app_db:/cache. An anonymous volume starts empty"
 VOLUMES = {
     "rows": {},
     "slots": {"name": "slot-{{.Task.Slot}}"},
     "nas": {"driver_opts": {"type": "nfs", "device": ":/data"}},
     "plugin": {"driver": "rexray"},
+    "memory": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}},
+    "sockets": {},
     "logs": {"driver_opts": {"type": "none", "o": "bind", "device": "/var/log"}},
 }
 # Mounts that hold no application data, and so get no warning from `certify --check`.
@@ -69,21 +70,81 @@ def save_stack(mounts, image):
     Path("stack.yml").write_text(json.dumps({"services": {"db": service}, "volumes": VOLUMES}))
 
 
-def run_check(capsys, mounts, data, *, image="other", extra_drill_lines=""):
-    """Run `certify --check` on a service with `mounts` and a drill with these `data:` keys. Return the warnings."""
+def run_check(capsys, mounts, data, *, image="other", extra_drill_lines="", status=0):
+    """Run `certify --check` on a service with `mounts` and a drill with these `data:` keys. Return its messages."""
     save_stack(mounts, image)
     lines = f"data: {{{data}}}\ndisasters: [everything-lost]\nexternal: {{binds: [./conf/, /mnt/up/, /srv/app.sock]}}\n"
-    Path("drill.yaml").write_text(DRILL + lines + "keep: [/srv/backup]\n" + extra_drill_lines)
-    assert main(["certify", "--check", "--stand-in"]) == 0
+    Path("drill.yaml").write_text(DRILL + lines + "keep: [/srv/backup]\ncopied_off: true\n" + extra_drill_lines)
+    assert main(["certify", "--check", "--stand-in"]) == status
     return capsys.readouterr().err.splitlines()
 
 
-def test_check_prints_one_warning_per_kind_of_uncovered_mount(capsys):
-    anonymous, volumes, binds = run_check(capsys, ALL_MOUNT_KINDS, data="")
-    assert ANONYMOUS_CACHE_WARNING in anonymous
+def test_check_prints_one_error_per_kind_of_uncovered_mount(capsys):
+    volumes, anonymous, binds = run_check(capsys, ALL_MOUNT_KINDS, data="", status=2)
+    assert UNCOVERED_CACHE in anonymous
+    assert anonymous.endswith("Only if the data is disposable, add `data: {exclude: ['app_db:/cache']}`.")
     # With --stand-in, the lab replaces the images, and uses local volumes in place of remote ones.
-    assert "The drill does not check these volumes: app_nas, app_plugin, app_rows, slot-{{.Task.Slot}}. " in volumes
-    assert "The drill does not check these bind mounts: ./conf, /mnt/up. " in binds
+    assert "excludes app_nas, app_plugin, app_rows, slot-{{.Task.Slot}}. List that data under data.volumes" in volumes
+    assert "excludes /mnt/up. List that data under data.binds" in binds
+
+
+def test_the_exclusion_that_an_error_offers_is_accepted(capsys):
+    errors = run_check(capsys, ALL_MOUNT_KINDS, data="", status=2)
+    entries = [error.partition("exclude: [")[2].removesuffix("]}`.") for error in errors]
+    assert run_check(capsys, ALL_MOUNT_KINDS, f"exclude: [{', '.join(entries)}]") == []
+
+
+def check_stack(services, *options, **keys):
+    """Return the exit status of `certify --check` for a lab with a manager and a worker."""
+    Path("stack.yml").write_text(json.dumps({"services": services, "volumes": VOLUMES}))
+    Path("drill.yaml").write_text(json.dumps(yaml.safe_load(DRILL) | {"lab": {"managers": 1, "workers": 1}} | keys))
+    return main(["certify", "--check", *options])
+
+
+@pytest.mark.parametrize(
+    ("disaster", "deploy", "status"),
+    [
+        ("stack-removed", {}, 0),
+        ("volumes-lost", {}, 2),
+        ("volumes-lost", {"replicas": 0}, 0),
+        ("worker-lost", {}, 2),
+        ("worker-lost", {"placement": {"constraints": ["node.role == manager"]}}, 0),
+        ("all-managers-lost", {}, 2),
+        ("all-managers-lost", {"placement": {"constraints": ["node.role == worker"]}}, 0),
+    ],
+)
+def test_only_a_store_that_a_disaster_can_destroy_is_refused(disaster, deploy, status):
+    service = {"image": "nginx", "volumes": ["rows:/rows"], "deploy": deploy}
+    assert check_stack({"db": service}, disasters=[disaster]) == status
+
+
+@pytest.mark.parametrize(
+    ("mounts", "keys", "status"),
+    [
+        (["rows:/rows:ro"], {}, 0),
+        (["memory:/rows", "sockets:/var/run/postgresql", "/var/cache/nginx"], {}, 0),
+        (["rows:/tmp/kafka-logs"], {}, 2),
+        (["rows:/rows"], {"keep": ["rows"]}, 0),
+        (["/mnt/up/dumps:/dumps"], {"keep": ["/mnt/up"]}, 0),
+        (["/mnt/up:/up"], {"keep": ["/mnt/up/dumps"]}, 2),
+        (["/mnt/up:/up", "/mnt/up/dumps:/dumps"], {"data": {"binds": ["/mnt/up"]}}, 0),
+        (["rows:/rows"], {"data": {"queries": [{"service": "db", "exec": "ls"}]}}, 0),
+        (["rows:/rows", "/mnt/up:/up"], {"data": {"queries": [{"service": "db", "exec": "ls"}]}}, 2),
+        (["rows:/rows"], {"data": {"databases": [{"service": "db", "sqlite": "/rows/a.db"}]}}, 0),
+        (["rows:/rows", "/mnt/up:/up"], {"data": {"databases": [{"service": "db", "sqlite": "/rows/a.db"}]}}, 2),
+        ([], {"data": {"exclude": ["made-by-hand"]}}, 2),
+        ([], {"data": {"exclude": ["made-by-hand"]}, "prepare": [{"run": "docker service create ..."}]}, 0),
+    ],
+)
+def test_which_mounts_need_an_entry(mounts, keys, status):
+    settings = {"disasters": ["volumes-lost"], "external": {"binds": ["/mnt/up/", "/mnt/up/dumps/"]}} | keys
+    services = {"db": {"image": "nginx", "volumes": mounts}, "web": {"image": "nginx", "volumes": ["slots:/s:ro"]}}
+    assert check_stack(services, **settings) == status
+
+
+def test_one_writer_is_enough_for_a_store_to_count():
+    services = {"a": {"image": "nginx", "volumes": ["rows:/a:ro"]}, "b": {"image": "nginx", "volumes": ["rows:/b"]}}
+    assert check_stack(services, disasters=["volumes-lost"]) == 2
 
 
 def test_remote_volumes_need_a_query(capsys):
@@ -93,17 +154,9 @@ def test_remote_volumes_need_a_query(capsys):
     assert "not on the node's disk: app_nas. Cover them with data.queries" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(
-    ("data", "warnings"),
-    [
-        ("volumes: [rows, slots], binds: [./conf], exclude: [nas, plugin, /mnt/up, 'app_db:/cache']", []),
-        # The query might read any of the service's mounts, so the only warning asks which one.
-        ("queries: [{service: db, exec: ls}]", [AMBIGUOUS_QUERY_WARNING]),
-    ],
-    ids=["listed or excluded", "query without a volume"],
-)
-def test_covered_and_excluded_data_is_not_reported_as_uncovered(capsys, data, warnings):
-    assert run_check(capsys, ALL_MOUNT_KINDS, data) == warnings
+def test_listed_and_excluded_data_is_accepted(capsys):
+    data = "volumes: [rows, slots], exclude: [nas, plugin, /mnt/up, 'app_db:/cache']"
+    assert run_check(capsys, ALL_MOUNT_KINDS, data) == []
 
 
 @pytest.mark.parametrize(
@@ -191,7 +244,7 @@ def test_init_warns_of_every_mount_that_the_generated_backup_misses(capsys):
     assert main(["init"]) == 0
     misplaced_mount, anonymous, disposable_hint, shared, skipped_volumes = capsys.readouterr().err.splitlines()
     assert f"Mount app_rows at {DATA_PATH}" in misplaced_mount
-    assert ANONYMOUS_CACHE_WARNING in anonymous
+    assert UNCOVERED_CACHE in anonymous
     # DISPOSABLE_VOLUMES is a setting of the backup script. It lists the anonymous volumes whose files may be lost.
     assert "The backup refuses to stop Docker while an anonymous volume holds files. " in disposable_hint
     assert "add the volume to DISPOSABLE_VOLUMES in swarm-backup/backup.conf" in disposable_hint

@@ -50,7 +50,7 @@ def test_one_cause_gives_one_finding_and_one_piece_of_advice():
         ([("data-empty",), ("nested-copy",), ("no-leader",)], ["nested-copy", "data-empty"]),
         ([("step-failed",), ("live-writes-lost", "", "backup")], ["live-writes-lost", "step-failed"]),
         ([("step-failed", "", "backup"), ("data-empty", "", "restore")], ["step-failed", "data-empty"]),
-        ([("volume-lost",), ("step-failed",)], ["step-failed", "volume-lost"]),
+        ([("keep-path-empty",), ("step-failed",)], ["step-failed", "keep-path-empty"]),
     ],
 )
 def test_independent_failures_stay_apart_and_none_is_dropped(reasons, causes):

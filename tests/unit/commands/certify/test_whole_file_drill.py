@@ -189,11 +189,29 @@ def test_file_that_a_later_step_deletes_is_not_blamed_on_the_backup(drill):
     assert "These files came back" in drill.advice
 
 
+@pytest.mark.parametrize(
+    ("mount", "data", "expected"),
+    [
+        ({}, {}, [LOSS, "data-empty"]),
+        ({}, {"exclude": ["other"]}, PASS),
+        ({"read_only": True}, {}, PASS),
+        ({"target": "/run/app"}, {}, PASS),
+    ],
+    ids=["unlisted", "excluded", "read-only", "temporary"],
+)
+def test_volume_that_the_drill_does_not_list_must_come_back_too(drill, mount, data, expected):
+    seed = [drill.edit(SEED), drill.step(lambda: drill.write({"invoice": "paid"}, volume_path("app_other")))]
+    mounts = DATA_MOUNT, DATA_MOUNT | {"source": "other", "target": "/other"} | mount
+    assert drill.run({"seed": seed, **data}, mounts) == expected
+    assert drill.coverage["app_other"] == ("excluded" if expected == PASS else "lost")
+    assert ("add `data: {exclude: [app_other]}`" in drill.advice) == (expected != PASS)
+
+
 SPOOL = {f"spool/job-{chr(letter)}": "waiting" for letter in range(ord("g"), ord("z") + 1)}
 
 
 def run_with_spool(drill, *, with_lock, without_lock, **settings):
-    """The backup lacks a lock file in an unlisted volume. The application deletes some of its spool as it starts."""
+    """The backup lacks a lock file in a read-only volume. The application deletes some of its spool as it starts."""
     locks = volume_path("app_locks")
 
     def start():
@@ -202,9 +220,8 @@ def run_with_spool(drill, *, with_lock, without_lock, **settings):
 
     drill.daemon.entry_points["app_db"] = start
     seed = [drill.edit(SEED | SPOOL), drill.step(lambda: drill.write({"lock": "installed"}, locks))]
-    mounts = DATA_MOUNT, DATA_MOUNT | {"source": "locks", "target": "/locks"}
-    result = drill.run({"seed": seed}, mounts, restore=in_one_step(STOP, drill.restore, START), **settings)
-    return [each for each in result if each != "volume-lost"]
+    mounts = DATA_MOUNT, DATA_MOUNT | {"source": "locks", "target": "/locks", "read_only": True}
+    return drill.run({"seed": seed}, mounts, restore=in_one_step(STOP, drill.restore, START), **settings)
 
 
 @pytest.mark.parametrize(
@@ -299,19 +316,19 @@ def test_bind_mount_is_checked_like_a_volume(drill, is_restored, expected):
     assert drill.run({"volumes": [], "binds": [drill.root]}, mounts, restore=restore) == expected
 
 
-@pytest.mark.parametrize("target", ["/data/files", "/cache"])
+@pytest.mark.parametrize("target", ["/data/files", "/cache", "/tmp"])
 @pytest.mark.parametrize("is_written", [False, True])
-def test_anonymous_volume_fails_only_with_data_inside_a_listed_one(drill, target, is_written):
+def test_anonymous_volume_fails_only_if_it_holds_data(drill, target, is_written):
     seed = [drill.edit(SEED), *([drill.write_in_task(target)] if is_written else [])]
     verdict, *findings = drill.run({"seed": seed}, [DATA_MOUNT, {"type": "volume", "target": target}])
-    assert (verdict == LOSS) is (is_written and target == "/data/files")
-    assert bool(findings) is is_written
+    assert (verdict == LOSS) is bool(findings) is (is_written and target != "/tmp")
 
 
-@pytest.mark.parametrize(("is_written", "verdict"), [(False, "restores"), (True, "unknown")])
+@pytest.mark.parametrize(("is_written", "verdict"), [(False, "restores"), (True, LOSS)])
 def test_empty_volume_proves_nothing_if_its_service_writes_elsewhere(drill, is_written, verdict):
     data = {"seed": [drill.write_in_task("/var/db")] if is_written else [], "change": []}
     assert drill.run(data, [DATA_MOUNT, {"type": "volume", "target": "/var/db"}])[0] == verdict
+    assert drill.coverage["app_data"] == ("not-checked" if is_written else "restored")
 
 
 def test_empty_volume_proves_nothing_if_its_service_writes_to_its_container(drill):

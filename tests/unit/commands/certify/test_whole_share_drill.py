@@ -85,16 +85,18 @@ def drill(fake_time, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("destination", "strict", "status", "note"),
+    ("destination", "settings", "status", "note"),
     [
-        ("/srv/backup", True, "restored", "locking, caching and root squashing"),
-        ("/srv/share/backup", False, "restored", "/srv/share/backup is copied off the share"),
-        ("/srv/share/backup", True, "lost", "was lost with the share"),
-        ("/srv/vault/backup", True, "restored", "spares the backup in /srv/vault/backup"),
+        ("/srv/backup", {}, "restored", "locking, caching and root squashing"),
+        ("/srv/share/backup", {"copied_off": True}, "restored", "/srv/share/backup is copied off the share"),
+        ("/srv/share/backup", {}, "lost", "was lost with the share"),
+        ("/srv/share/backup", {"copied_off": True, "strict": True}, "lost", "was lost with the share"),
+        ("/srv/vault/backup", {}, "restored", "spares the backup in /srv/vault/backup"),
     ],
 )
-def test_a_backup_is_at_risk_only_on_the_share_of_its_data(drill, destination, strict, status, note):
-    outcome = drill.run(destination, strict=strict)
+def test_a_backup_is_at_risk_only_on_the_share_of_its_data(drill, destination, settings, status, note):
+    outcome = drill.run(destination, **settings)
+    assert any("copied_off: true" in reason.advice for reason in outcome.reasons) == (status == "lost" and not settings)
     assert (outcome.verdict == "restores") == (status == "restored")
     assert (outcome.coverage[0].status, outcome.coverage[0].nodes) == (status, ("share",))
     assert note in "\n".join(outcome.assumptions)
@@ -124,7 +126,8 @@ def test_a_share_outlives_a_node_but_not_everything(drill, disaster, status):
 
 
 def test_the_lab_puts_back_a_backup_that_everything_lost_took(drill):
-    outcome = drill.run(f"{SHARE}/backup", disasters=["everything-lost"], restore=[drill.step(lambda: None)])
+    restore = [drill.step(lambda: None)]
+    outcome = drill.run(f"{SHARE}/backup", disasters=["everything-lost"], restore=restore, copied_off=True)
     assert f"{SHARE}/backup/page" in drill.shares.files
     assert [each for each in outcome.assumptions if "copied off" in each] == [
         f"assumes that {SHARE}/backup is copied off the share {SHARE}"

@@ -13,6 +13,7 @@ backup:
   - {run: sleep 5 && mkdir -p /srv/backup && cp -a /var/lib/docker/swarm /srv/backup/swarm-$(date +%s), on: manager3}
   - {run: systemctl start docker, on: manager3}
 keep: [/srv/backup]
+copied_off: true
 restore:
   - {run: ./converge.sh, on: client}
 disasters: [{name: one-manager-lost, on: manager1}]

@@ -10,6 +10,7 @@ backup:
   - run: mkdir -p /srv/backup && tar -cf /srv/backup/docker.tar --exclude=backingFsBlockDev -C /var/lib/docker swarm volumes
   - run: systemctl start docker
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: systemctl stop docker.socket docker
   - run: rm -rf /var/lib/docker/{swarm,volumes} && tar -xf /srv/backup/docker.tar -C /var/lib/docker

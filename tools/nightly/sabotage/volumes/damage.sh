@@ -1,7 +1,7 @@
 #!/bin/bash
 set -euo pipefail
 cd /var/lib/docker/volumes
-find app_{empty,moved,excluded,unlisted-lost,from-image,dump-lost}/_data -mindepth 1 -delete
+find app_{empty,moved,excluded,from-image,dump-lost}/_data -mindepth 1 -delete
 rm app_missing/_data/planted app_ignored/_data/planted.tmp
 truncate --size=3 app_truncated/_data/planted
 echo another > app_changed/_data/planted

@@ -8,7 +8,7 @@ external: {binds: [/srv/files/, /srv/other/, /srv/kept/]}
 data:
   volumes: [good, busy, ignored, empty, missing, truncated, changed, stale, owner, mode, moved, kept]
   binds: [/srv/files]
-  exclude: [excluded]
+  exclude: [excluded, from-image, /srv/other]
   ignore: ["*.tmp"]
   seed:
     - service: files
@@ -25,6 +25,7 @@ backup:
   - {run: cd /srv && tar -cf backup/bind.tar files && cp -n backup/node.tar backup/first, on: worker1}
   - {run: mkdir -p /srv/backup && scp worker1:/srv/backup/node.tar /srv/backup/worker, on: client}
 keep: [/srv/backup, /srv/kept, /srv/misspelt]
+copied_off: true
 restore:
   - {run: systemctl stop docker.socket docker, on: all}
   - {run: ./restore.sh, on: all}

@@ -11,9 +11,8 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import engine_choice
 from swarmdrill._internal.cli.duration_options import parse_duration
 from swarmdrill._internal.cli.upgrade.preflight import read_daemon_json
-from swarmdrill._internal.cli.upgrade.stack_drill import build_stack_drill
+from swarmdrill._internal.cli.upgrade.stack_drill import build_stack_drill, build_swarm_copy_drill
 from swarmdrill._internal.cli.upgrade.user_drill import read_user_drill
-from swarmdrill._internal.commands.upgrade.built_in import read_built_in_drill
 from swarmdrill._internal.commands.upgrade.move_plan import MemberOrder, SwarmSize
 from swarmdrill._internal.commands.upgrade.request import Depth, UpgradeRequest
 from swarmdrill._internal.lab.machines.build import releases
@@ -87,14 +86,19 @@ def _select_drill(arguments: argparse.Namespace) -> LoadedDrill:
         raise UsageProblem(message("use --drill or --stack, not both"))
     if arguments.http_port and not arguments.stack:
         raise UsageProblem(message("--http-port requires --stack; a drill file defines its own probes"))
+    excluded = vars(arguments).get("exclude_store", ())
     if arguments.from_backup:
-        return read_built_in_drill()
+        return build_swarm_copy_drill(excluded)
+    if excluded and not arguments.stack:
+        raise UsageProblem(message("--exclude-store requires --stack or --from-backup; a drill file has data.exclude"))
     if arguments.drill:
         limits = (arguments.max_outage, arguments.max_failed)
         return read_user_drill(Path(arguments.drill), has_request_limits=any(each is not None for each in limits))
     if not arguments.stack:
         return read_drill(WORKLOAD_DIRECTORY / "drill.yaml")
-    return build_stack_drill(Path(arguments.stack), arguments.http_port or (), WORKLOAD_DIRECTORY / "document.yaml")
+    return build_stack_drill(
+        Path(arguments.stack), arguments.http_port or (), WORKLOAD_DIRECTORY / "document.yaml", excluded
+    )
 
 
 def _parse_choice(choices: type[Choice], option: str, value: str) -> Choice:

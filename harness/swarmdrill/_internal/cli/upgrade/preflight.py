@@ -50,6 +50,7 @@ _VERSION = re.compile(r"(?:(?:docker-)?v|\d:)?([0-9]{1,4}(?:\.[0-9]{1,4}){0,2})(
 _REHEARSAL_OPTIONS = (
     "via",
     "http_port",
+    "exclude_store",
     "drill",
     "order",
     "trials",

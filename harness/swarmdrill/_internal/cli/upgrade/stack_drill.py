@@ -1,4 +1,4 @@
-"""Build the drill of `upgrade --stack`. The user never sees it, so its errors point into their Compose file."""
+"""Build the drill of `upgrade --stack` or `--from-backup`. The user never sees it, so no error may point into it."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -10,8 +10,9 @@ import yaml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import process_environment
+from swarmdrill._internal.commands.upgrade.built_in import read_built_in_drill
 from swarmdrill._internal.request.compose_file import ComposeFile, read_compose
-from swarmdrill._internal.request.drill_file import LoadedDrill, read_drill
+from swarmdrill._internal.request.drill_file import Data, LoadedDrill, read_drill
 from swarmdrill._internal.request.stacks.substitutes import SSH_PORT
 
 
@@ -19,7 +20,23 @@ class StackDrill(LoadedDrill):
     is_generated = True
 
 
-def build_stack_drill(stack_file: Path, http_ports: Sequence[int], template: Path) -> StackDrill:
+class SwarmCopyDrill(LoadedDrill):
+    is_generated = True
+
+    @property
+    def has_other_services(self) -> bool:
+        return True
+
+
+def build_swarm_copy_drill(excluded: Sequence[str]) -> SwarmCopyDrill:
+    """Return the built-in drill, to run beside the services of a restored swarm."""
+    drill = read_built_in_drill()
+    return SwarmCopyDrill(drill.file, drill.spec.model_copy(update={"data": Data(exclude=[*excluded])}))
+
+
+def build_stack_drill(
+    stack_file: Path, http_ports: Sequence[int], template: Path, excluded: Sequence[str] = ()
+) -> StackDrill:
     """Return the `template` drill for this stack, with a probe for each port. Raises UsageProblem."""
     stack = read_compose(stack_file, process_environment())
     ports = _select_ports(stack, http_ports)
@@ -27,6 +44,7 @@ def build_stack_drill(stack_file: Path, http_ports: Sequence[int], template: Pat
         **yaml.safe_load(template.read_text(encoding="utf-8")),
         "stack": str(stack_file.resolve()),
         "probes": [{"http": f"http://{{node}}:{port}/"} for port in ports],
+        "data": {"exclude": [*excluded]},
     }
     with TemporaryDirectory() as directory:
         file = Path(directory, "drill.yaml")

@@ -6,9 +6,9 @@ from dataclasses import replace
 from swarmdrill._internal.commands.certify.lost_files import has_file_losses, trace_lost_files
 from swarmdrill._internal.commands.certify.volume_holders import name_volume_holders
 from swarmdrill._internal.commands.certify.volume_options import name_lost_options
-from swarmdrill._internal.data.share_loss import find_lost_backups
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS
 from swarmdrill._internal.judge.reasons import AtFault, Cause, Reason, Severity
+from swarmdrill._internal.pipeline.advice.lost_backups import advise_on_lost_backups
 from swarmdrill._internal.pipeline.advice.shares import advise_on_shares
 from swarmdrill._internal.pipeline.context import DrillContext
 
@@ -21,10 +21,9 @@ def assign_blame(findings: Sequence[Reason], context: DrillContext, *, is_conclu
     if not is_conclusive:
         return [replace(each, at_fault="") for each in findings]
     blamed = [replace(each, at_fault=_evident_fault(each)) for each in name_volume_holders(findings, context.cluster)]
-    lost_backups = find_lost_backups(context.data_tracker.lost_shares, context.declared)
-    if not lost_backups:  # otherwise the restore did not have the files that would be searched
+    if not context.data_tracker.lost_backups:  # otherwise the restore did not have the files that would be searched
         blamed = _trace_file_losses(blamed, context)
-    return [*advise_on_shares(blamed, context, lost_backups)]
+    return [*advise_on_lost_backups([*advise_on_shares(blamed, context)], context)]
 
 
 def _trace_file_losses(findings: list[Reason], context: DrillContext) -> list[Reason]:

@@ -23,7 +23,7 @@ from swarmdrill._internal.execution.health import read_drill_health
 from swarmdrill._internal.execution.roles import current_leader
 from swarmdrill._internal.execution.supplied_images import find_replaced_images
 from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth, find_culprit
-from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_losses, find_unproven_data
+from swarmdrill._internal.judge.coverage import build_coverage_table, find_unlisted_damage, find_unproven_data
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.database_results import (
@@ -443,7 +443,7 @@ def _build_outcome(
     checkpoints = journal.checkpoints  # the observation and check results after each backup and after the restore
     unproven = [*find_unproven_data(checkpoints)]  # warnings on destroyed data whose restore could not be confirmed
     findings = [*downgrade_disproved_findings(journal.findings, checkpoints)]  # all findings, some downgraded
-    findings += [*find_unlisted_losses(checkpoints), *unproven]  # unlisted: data that drill.yaml does not mention
+    findings += [*find_unlisted_damage(checkpoints), *unproven]
     findings += find_data_warnings(checkpoints)
     if any(each.cause is not Cause.TARGET_MISSED for each in without_warnings(findings)):
         require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)

@@ -26,6 +26,7 @@ _COMMENTS = {
     "data": "The drill fails if these lose data. Add `seed` steps for test data, and any other `databases`.",
     "probes": "`status: baseline` requires the status seen before the backup. Add `contains` to check the content.",
 }
+KEEP_COMMENT = "The backup's destination. It is lost with its disk: see `copied_off` if you copy it elsewhere."
 NO_DATA = message("This draft checks no data. List your data under `data`, or name the stacks that mount it.")
 _MAX_WIDTH = 120
 _VARIABLES_COMMENT = "  # PLACEHOLDERS, used only while these variables are not exported.\n"

@@ -28,6 +28,7 @@ def warn_of_uncovered_data(
     uncovered = find_uncovered(declared, ImageSources((), host))
     if not is_recommended:
         yield from uncovered.warnings()
+        yield from uncovered.describe([mount for mount in uncovered.mounts if not mount.unsupported_reason])
         return
     skipped_volumes = (
         f"{name}_{key}"
@@ -36,13 +37,13 @@ def warn_of_uncovered_data(
         for key in referenced_keys(service, "volumes")
         if not is_backed_up(section(stack.file.data, "volumes", key))
     )
-    skipped_binds = {each for each in uncovered.binds if is_system_path(each)}
+    skipped_binds = {mount.name for mount in uncovered.mounts if mount.kind == "bind" and is_system_path(mount.name)}
     skipped_by_backup = declared.resolve_stores(*skipped_volumes) | skipped_binds
-    # Mounts that the backup skips, including all remote volumes, get their own warning below.
-    volumes = [each for each in uncovered.named_volumes if each not in skipped_by_backup]
-    binds = [each for each in uncovered.binds if each not in skipped_by_backup]
-    yield from replace(uncovered, named_volumes=volumes, remote_volumes=(), binds=binds).warnings()
-    if uncovered.nested_anonymous_volumes or uncovered.anonymous_volumes:
+    yield from replace(uncovered, mounts=()).warnings()  # remote volumes get their own warning below
+    local_mounts = [mount for mount in uncovered.mounts if not mount.unsupported_reason]
+    yield from uncovered.describe(local_mounts)
+    has_anonymous_volume = uncovered.image_volumes or any(mount.is_anonymous for mount in local_mounts)
+    if uncovered.nested_anonymous_volumes or has_anonymous_volume:
         yield message(
             "The backup refuses to stop Docker while an anonymous volume holds files. "
             "If they may be lost, add the volume to DISPOSABLE_VOLUMES in {file}.",

@@ -8,7 +8,7 @@ from typing import Any
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.init import mounts
-from swarmdrill._internal.commands.init.draft import Draft
+from swarmdrill._internal.commands.init.draft import KEEP_COMMENT, Draft
 from swarmdrill._internal.commands.init.from_files import DEFAULT_MANAGERS
 from swarmdrill._internal.commands.init.procedure import Procedure, Script
 from swarmdrill._internal.request.drill_file import NodeSection
@@ -26,10 +26,10 @@ _LIST_SERVICES = """--format '{{.Label "com.docker.swarm.service.name"}}'"""
 _COMMENTS = {
     "carry": "Copied to every machine. Add the files that the scripts need, and their tools as `lab.packages`.",
     "backup": "A step runs as root. `on` can also be `all`, `manager1`, or `client`: a host with ssh to all nodes.",
-    "keep": "The backup's destination. No disaster destroys it.",
+    "keep": KEEP_COMMENT,
     "disasters": "stack-removed needs a restore that deploys the stack or restores the swarm state.\n"
     "all-managers-lost and everything-lost need one that rebuilds the swarm, and a backup that survives:\n"
-    "`keep: [/srv/backup]` for a directory that you copy off the nodes, or `servers` for SFTP and S3.",
+    "use `servers` for SFTP and S3, or `keep` and `copied_off` for a directory that you copy off the nodes.",
     "judge": "The restore deploys the stack again, so its objects may get new IDs.",
 }
 

@@ -11,6 +11,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quo
 from swarmdrill._internal.commands.upgrade.failure_risks import SERVICE_CAUSES, describe_matching_risks
 from swarmdrill._internal.commands.upgrade.images import describe_image_assumptions
 from swarmdrill._internal.commands.upgrade.job import StopCause, UpgradeNotes, UpgradeResults
+from swarmdrill._internal.commands.upgrade.left_data import RESTART_LOSS_ADVICE
 from swarmdrill._internal.commands.upgrade.load import (
     REQUESTS_PER_SECOND,
     RESOLUTION_SECONDS,
@@ -48,7 +49,6 @@ _OUTAGES = {"not-back", *SERVICE_CAUSES}
 _DECISION_BY_VERDICT = {DrillVerdict.RESTORES: Decision.GO, DrillVerdict.UNKNOWN: Decision.UNKNOWN}
 NEVER_COVERED = (
     message("outages of services without an HTTP probe"),
-    message("the loss of a volume that no drill file lists under data (only a warning)"),
     message("timing on your own hardware (all times are from the lab)"),
 )
 _EARLIER_ROLLBACKS = message("rollback from earlier steps (--depth=full)")
@@ -86,11 +86,7 @@ ADVICE_BY_CAUSE = {  # by the cause of a NO-GO
         "`[ $ROLE = worker ] || echo $UNLOCK_KEY | docker swarm unlock`."
     ),
     StopCause.LEFT_DATA.value: message("Pin each service with local data to the node that holds it."),
-    StopCause.RESTART_LOSES_DATA.value: message(
-        "Every upgrade replaces a node's tasks, so this data must be in a named volume or a bind mount. Check that one "
-        "is mounted exactly where the service writes, and that the service saves its data there. In production, "
-        "back up the data from the running task first, because a change of the service replaces that task too."
-    ),
+    StopCause.RESTART_LOSES_DATA.value: RESTART_LOSS_ADVICE,
 }
 
 
@@ -274,7 +270,6 @@ def _format_version_change(earlier: str, later: str) -> str:
 def _find_moves_from_data(results: UpgradeResults) -> Iterator[Message]:
     """Yield the moves away from local data that are not reported as the reason for a stop."""
     left_data, stop = results.notes.left_data, results.stop
-    yield from left_data.warnings.values()
     if not (stop and stop.cause is StopCause.LEFT_DATA):
         yield from left_data.failures.values()
 

@@ -4,21 +4,24 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.judge.data import offer_exclusion
 from swarmdrill._internal.judge.data_model import DataBaseline, Store
+from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.lab.workload.services import Placement
 
-_Findings = dict[tuple[str, str, str], Message]  # by service, store and machine
+RESTART_LOSS_ADVICE = message(
+    "Every upgrade replaces a node's tasks, so this data must be in a named volume or a bind mount. Check that one "
+    "is mounted exactly where the service writes, and that the service saves its data there. In production, "
+    "back up the data from the running task first, because a change of the service replaces that task too."
+)
 
 
 @dataclass
 class LeftData:
-    """The first time that each service was seen away from each copy of its data.
+    """The first time that each service was seen away from each copy of its data."""
 
-    That is one of the `failures` if the drill lists the data, and otherwise one of the `warnings`.
-    """
-
-    warnings: _Findings = field(default_factory=dict)
-    failures: _Findings = field(default_factory=dict)
+    failures: dict[tuple[str, str, str], Message] = field(default_factory=dict)  # by service, store and machine
+    exclusions: set[str] = field(default_factory=set)  # the settings that would exclude the unlisted ones
 
     def observe(
         self,
@@ -43,12 +46,13 @@ class LeftData:
                     when=when,
                     nodes=sorted(nodes),
                 )
-                findings = self.failures if store.is_listed else self.warnings
-                findings.setdefault((service, store.name, machine), text)
+                self.failures.setdefault((service, store.name, machine), text)
+                if not store.is_listed:
+                    self.exclusions.add(store.exclusion)
 
     def advise(self) -> Message:
         """Say how to keep the services of the `failures` with their data."""
-        return message(
+        advice = message(
             "Pin {services:,} to the node that holds the data: add `node.hostname == NODE` to "
             "deploy.placement.constraints. In production, `docker service ps` shows that node; in the lab, it was "
             "{machines:,}. A pinned service is down while its node is upgraded. Replicas with data of their own need "
@@ -56,6 +60,19 @@ class LeftData:
             services=sorted({service for service, _, _ in self.failures}),
             machines=sorted({machine for _, _, machine in self.failures}),
         )
+        return _with_exclusions(advice, self.exclusions)
+
+
+def advise_on_restart_loss(losses: Collection[Reason], data: DataBaseline) -> Message:
+    subjects = {loss.subject for loss in losses}
+    unlisted = [store for store in data.stores if str(store) in subjects and not store.is_listed]
+    return _with_exclusions(RESTART_LOSS_ADVICE, {store.exclusion for store in unlisted})
+
+
+def _with_exclusions(advice: Message, settings: Collection[str]) -> Message:
+    for setting in sorted(settings):
+        advice = message("{first} {second}", first=advice, second=offer_exclusion(setting))
+    return advice
 
 
 def list_local_data(data: DataBaseline) -> Iterator[tuple[Store, str, set[str]]]:
@@ -64,7 +81,13 @@ def list_local_data(data: DataBaseline) -> Iterator[tuple[Store, str, set[str]]]
     An anonymous volume is left out, because every restart loses it. So is a read-only bind mount.
     """
     for store in data.stores:
-        if store.share or store.unsupported or store.is_anonymous or store.policy == "excluded":
+        if (
+            store.share
+            or store.unsupported
+            or store.is_anonymous
+            or store.policy == "excluded"
+            or not store.must_survive
+        ):
             continue
         homes_by_service: dict[str, set[str]] = {}
         for copy in data.original_copies(store):

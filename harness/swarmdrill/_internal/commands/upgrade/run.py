@@ -26,6 +26,7 @@ from swarmdrill._internal.commands.upgrade.job import (
     UpgradeResults,
     UpgradeStopped,
 )
+from swarmdrill._internal.commands.upgrade.left_data import advise_on_restart_loss
 from swarmdrill._internal.commands.upgrade.move_plan import Move
 from swarmdrill._internal.commands.upgrade.outcome import Call, UpgradeStep
 from swarmdrill._internal.commands.upgrade.own_steps import OwnProcedure
@@ -232,15 +233,20 @@ def _run_preflight(deployment: Deployment, results: UpgradeResults) -> Sequence[
 def _back_up(deployment: Deployment, task_moves: TaskMoves) -> RestorePoint:
     restore_point, failures = back_up_for_rollback(deployment)
     # The built-in backup restarts Docker as an upgrade does, so moved tasks and lost data are no fault of a backup.
-    is_built_in = not restores_state(deployment.context.spec)
+    is_built_in = deployment.context.request.drill.is_generated or not restores_state(deployment.context.spec)
     if not failures or is_built_in:
         task_moves.check(message("during the backup"))
     if failures:
         text = message("the pre-upgrade backup failed: {why:;}", why=[each.text for each in failures])
         require_healthy_lab(deployment.context.cluster, [text], reasons=failures)
-        if is_built_in and (losses := [each.text for each in failures if each.cause in _DATA_LOSSES]):
-            what = message("listed data did not survive a restart of Docker: {why:;}", why=losses)
-            raise UpgradeStopped(StopCause.RESTART_LOSES_DATA, [what])
+        if any(failure.cause is Cause.DATA_WRONG_NODE for failure in failures):
+            task_moves.check(message("during the backup"))
+        # Whatever restarted its task, an anonymous volume would not survive the upgrade either.
+        inevitable = _DATA_LOSSES if is_built_in else {Cause.DATA_DETACHED}
+        if losses := [failure for failure in failures if failure.cause in inevitable]:
+            what = message("data did not survive a restart of Docker: {why:;}", why=[loss.text for loss in losses])
+            advice = advise_on_restart_loss(losses, deployment.context.data_tracker.baseline)
+            raise UpgradeStopped(StopCause.RESTART_LOSES_DATA, [what], advice)
         raise UsageProblem(text)
     return restore_point
 

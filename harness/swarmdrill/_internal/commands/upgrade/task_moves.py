@@ -1,4 +1,4 @@
-"""Follow the tasks that have local data during an upgrade, and stop it once one has left listed data behind."""
+"""Follow the tasks that have local data during an upgrade, and stop it once one has left its data behind."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -33,7 +33,7 @@ class TaskMoves:
         return cls(context, left_data, tasks)
 
     def check(self, when: Message) -> None:
-        """Record the services that have left their data. Raises UpgradeStopped if the drill lists that data."""
+        """Record the services that have left their data. Raises UpgradeStopped if there is one."""
         cluster, data = self.context.cluster, self.context.data_tracker.baseline
         if not any(list_local_data(data)) or not (leader := current_leader(cluster)):
             return  # without a leader, no task moves

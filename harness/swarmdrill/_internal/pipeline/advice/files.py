@@ -15,7 +15,7 @@ def advise_on_files(finding: Reason, checkpoint: Checkpoint) -> Message | None:
     """Return the advice that fits all of a finding's files; None if they have nothing in common."""
     baseline = checkpoint.baseline
     store = next((each for each in baseline.data.stores if str(each) == finding.subject), None)
-    if store is None or finding.cause not in _FILE_LOSSES:
+    if store is None or not store.is_listed or finding.cause not in _FILE_LOSSES:
         return None
     groups = files_in_use(store, baseline, checkpoint.observation)
     damaged = [each for each in groups if each.kind == "file" and damage_kind(each)]

@@ -1,16 +1,12 @@
 """Advise on the losses that only shared storage causes. No verdict depends on it."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.pipeline.context import DrillContext
 
-_LOST_BACKUP = message(
-    "The backup was on the same share as its data. Copy it to other storage, and restore from there."
-)
 _MISSED_SHARE = message(
     "On a share, check two things in both the backup and the restore: a volume's _data leads to the share"
     " only while a container on that node uses it, and options such as --one-file-system skip a share "
@@ -22,27 +18,16 @@ _SQUASHED = message(
 )
 
 
-def advise_on_shares(
-    findings: Sequence[Reason], context: DrillContext, lost_backups: Collection[str]
-) -> Iterator[Reason]:
-    """Yield the findings, with advice where a share explains them. `lost_backups` are `keep` paths."""
-    data, drill, runs = context.data_tracker.baseline, context.spec, context.step_runner.runs
+def advise_on_shares(findings: Sequence[Reason], context: DrillContext) -> Iterator[Reason]:
+    """Yield the findings, with advice where a share explains them."""
+    data = context.data_tracker.baseline
     stores = {str(each): each for each in data.stores if each.share}
     stores |= {
         str(each): store for each in data.databases.values() for store in stores.values() if store.name in each.stores
     }
-    has_no_backup = (
-        bool(lost_backups) and {*lost_backups} == {*drill.keep} and not (drill.servers.sftp or drill.servers.s3)
-    )
-    errors = "\n".join(each.result.output_tail for each in runs if each.phase == "restore" and not each.succeeded)
-    explained = {*DATA_CAUSES, Cause.STEP_FAILED} if has_no_backup else set()
-    if any(path in errors for path in lost_backups):
-        explained.add(Cause.STEP_FAILED)
     squashed = {each.name for each in context.declared.share_plan.shares if each.root_squash}
     for finding in findings:
-        if finding.cause in explained and finding.at_fault != "backup":  # that one came before the disaster
-            yield replace(finding, at_fault="backup", specific_advice=_LOST_BACKUP)
-        elif finding.subject in stores:
+        if finding.subject in stores:
             advice = advise_on_store(finding, squashes_root=stores[finding.subject].share in squashed)
             yield replace(finding, specific_advice=advice)
         else:

@@ -7,6 +7,7 @@ lab: {managers: 1, workers: 1, network: isolated}
 carry: [restore.sh, seed.sh]
 data:
   volumes: [data]
+  exclude: [logs]
   databases: [{service: web, sqlite: /data/app.db}]
   seed:
     - {service: web, run: sh, stdin_file: seed.sh}

@@ -13,6 +13,7 @@ data:
 backup:
   - run: systemctl start nightly.service && ls -l /srv/backup
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: |
       set -e

@@ -13,6 +13,7 @@ data:
 probes: [{http: "http://{node}:8000/", contains: hello}]
 backup: [{run: ./backup.sh}]
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: ./restore.sh env:SAVED_KEY
 rounds: 2

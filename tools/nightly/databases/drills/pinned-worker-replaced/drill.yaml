@@ -15,6 +15,7 @@ backup:
     run: mkdir -p /srv/backup && docker exec $(docker ps -qf name=app_db) mariadb-dump -uroot --single-transaction --databases shop > /srv/backup/shop.sql
     timeout: 30
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: docker node rm --force worker1
     timeout: 30

@@ -12,6 +12,7 @@ backup:
       mkdir -p /srv/backup
       tar -czSf /srv/backup/docker.tar.gz --numeric-owner --exclude=backingFsBlockDev -C /var/lib/docker swarm volumes
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: |
       set -e

@@ -12,6 +12,7 @@ backup:
   - on: client
     run: ssh worker1 tar -cz -C /var/lib/docker/volumes/app_uploads/_data . | ssh manager1 'mkdir -p /srv/backup && cat > /srv/backup/uploads.tgz'
 keep: [/srv/backup]
+copied_off: true
 restore:
   - run: |
       set -e

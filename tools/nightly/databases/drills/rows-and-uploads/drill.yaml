@@ -5,7 +5,7 @@ stack: compose.yaml
 lab: {managers: 1, network: isolated}
 data:
   databases: [{service: db, max_lag: 0}]
-  volumes: [uploads]
+  volumes: [uploads, archive]
   seed:
     - service: web
       run: |

@@ -8,7 +8,7 @@ from typing import Any
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.init.databases import find_servers
-from swarmdrill._internal.commands.init.draft import NO_DATA, Draft
+from swarmdrill._internal.commands.init.draft import KEEP_COMMENT, NO_DATA, Draft
 from swarmdrill._internal.commands.init.procedure import Procedure
 from swarmdrill._internal.commands.init.service_drill import coverage
 from swarmdrill._internal.commands.init.service_drill.coverage import Coverage, Store
@@ -36,7 +36,7 @@ _COMMENTS = {
     "data": "The drill fails if these lose data. Move what needs no backup to `exclude`.\n"
     "Add test data under `seed`, as in {service: web, run: echo test > /uploads/file}.",
     "redirect": "What the lab changes in these services, so that they write to its own destinations.",
-    "keep": "The backup's destination. No disaster destroys it.",
+    "keep": KEEP_COMMENT,
     "restore": "These steps are for the lab: they delete the current data. If you have a runbook, put its steps here.",
     "disasters": "To survive the loss of a machine, the restore must also rebuild the swarm and deploy the stacks.",
 }

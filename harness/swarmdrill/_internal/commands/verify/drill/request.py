@@ -19,6 +19,7 @@ from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 from swarmdrill._internal.preflight.checks import Preflight, find_unknown_step_nodes
+from swarmdrill._internal.preflight.uncovered import find_uncovered
 from swarmdrill._internal.request.carried_scripts import read_carried_scripts
 from swarmdrill._internal.request.compose_file import Adaptation, ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
@@ -106,7 +107,10 @@ def load_checked_stacks(
     checks.raise_if_problems()  # the remaining checks need all stacks
     checks.problems += find_unknown_step_nodes(drill, settings)
     checks.problems += servers.find_server_errors(drill, checks.stacks)
-    checks.problems += DeclaredData(drill, checks.stacks).problems()
+    declared = DeclaredData(drill, checks.stacks)
+    checks.problems += declared.problems()
+    uncovered = find_uncovered(declared)
+    checks.problems += uncovered.describe_errors(uncovered.mounts)  # the lab starts without any data
     with checks.collect_problems():
         releases.find_release(settings.engine)  # only to reject an unknown version
         if spec.lab.packages:
