@@ -27,7 +27,7 @@ from fakes.engine import FakeEngine
 from fakes.isolation import unaudited
 from fakes.isolation.fence import Fence
 from fakes.simulator import serial_executor
-from swarmdrill._internal.base import directories, locations
+from swarmdrill._internal.base import directories, locations, secret_values
 from swarmdrill._internal.host import client, kernel, libvirt, pitfalls, support, tools
 from swarmdrill._internal.host.setup import sudo
 from swarmdrill._internal.lab.machines.containers import provider
@@ -303,6 +303,12 @@ def pytest_make_collect_report(
     if touched:
         report.outcome, report.longrepr = "failed", _failure_text(touched)
     return report
+
+
+@pytest.fixture(autouse=True)
+def _without_earlier_secrets() -> None:
+    """Keep the passwords of one test from being masked in the next."""
+    secret_values.forget_all()
 
 
 @pytest.fixture(autouse=True)

@@ -1,10 +1,13 @@
-"""Redact a swarm's secrets from all output: join tokens, unlock keys, private keys and network keys."""
+"""Redact secrets from all output: join tokens, unlock keys, private keys, network keys and the user's own values."""
 
 import base64
-import math
 import re
 from collections.abc import Iterable
 from pathlib import Path
+
+from swarmdrill._internal.base import secret_values
+from swarmdrill._internal.base.printed_forms import list_base64_forms
+from swarmdrill._internal.base.secret_values import MARKER, PASSWORD_IN_URL
 
 # Formats: swarmkit ca/config.go (join token "SWMTKN-1-<digest>-<secret>" with 50 and 25 characters of base 36, and
 # where FIPS is required "SWMTKN-2-<0 or 1>-<digest>-<secret>"), encryption.go (unlock key "SWMKEY-1-<base64>" of 32
@@ -42,26 +45,52 @@ _PRIVATE_KEY = re.compile(
 # rSA"). After a user's backup is restored, these are the keys of the user's own swarm.
 _GOSSIP_KEYS = re.compile(r"Keys:\[\[(?:(?!\]\])(?:[\d\[\]\s]|\\+[rn]))*(?:\]\])?")  # Keys:[[1 2] [3 4]] or its start
 _OVERLAY_KEY = re.compile(r"Key: 0x[0-9a-f]+")
-
-
-def _base64_fragment(text: bytes, offset: int) -> str:
-    """Return the part of `text`'s base64 that no adjacent byte affects, if it starts `offset` bytes into a group."""
-    encoded = base64.b64encode(bytes(offset) + text).decode().rstrip("=")
-    first = math.ceil(8 * offset / 6)  # a character holds 6 bits, and the earlier ones depend on the preceding bytes
-    return encoded[first:-1]  # the last character may depend on the following byte
-
-
 # A secret may be inside base64, which encodes groups of three bytes. So each prefix has three possible encodings.
 _SECRET_PREFIXES = (b"-----BEGIN ", b"SWMTKN-1-", b"SWMKEY-1-")
-_BASE64_PREFIXES = [_base64_fragment(prefix, offset) for prefix in _SECRET_PREFIXES for offset in range(3)]
+_BASE64_PREFIXES = [form for prefix in _SECRET_PREFIXES for form in list_base64_forms(prefix)]
 _BASE64 = re.compile(rf"[A-Za-z0-9+/]{{16,}}(?:{_LINE_BREAK}[A-Za-z0-9+/]+)*={{0,2}}")
 _DECODED_SECRET = re.compile(rb"SWMTKN-\d|SWMKEY-\d|PRIVATE KEY-----")
 _JSON_STRING = re.compile(r'"([^"\\]*(?:\\.[^"\\]*)*)"')
 _TEXT_SUFFIXES = {".json", ".jsonl", ".txt", ".log", ".html", ".md", ".xml", ".properties", ".attach", ".csv", ".yaml"}
+_SECRET_ASSIGNMENT = r"(?:pass(?:word|wd|phrase)|_pass|(?<!old)\Bpwd|secret|token|key)="
+_ASSIGNED_SECRETS = (
+    re.compile(rf"('[\w-]*{_SECRET_ASSIGNMENT})(?:'\\''|[^'\n])+(?=')", re.IGNORECASE),  # `set -x`: 'NAME=a b'
+    re.compile(rf"""({_SECRET_ASSIGNMENT})(?:'[^'\n]*'|"[^"\n]*"|\\.|[^\s'"]|['"](?=\S))+""", re.IGNORECASE),
+)
+# Docker's errors about an env file (docker/cli, pkg/kvfile). The first quotes the line as decimal bytes.
+_QUOTED_ENV_LINE = re.compile(
+    r"(?<=invalid utf8 bytes at line )(\d+: )\[[\d ]*\]?"
+    r"|(?<=variable ')().*(?=' (?:contains|has) white ?spaces)|(?<=no variable name on line ')().*(?=')"
+)
 
 
 def redact(text: str) -> str:
-    """Return `text` with every join token, unlock key, private key and network key replaced by a marker."""
+    """Return `text` with a marker for each token, key and distinctive secret of the user's. It suits any text."""
+    return secret_values.mask_distinctive(_redact_swarm_secrets(text))
+
+
+def mask_output(output: str) -> str:
+    """Return a program's output without any of the user's secrets, for a report.
+
+    A password can be an ordinary word, such as one that a check looks for. So checks read the original.
+    """
+    return mask_passwords(mask_values(output))
+
+
+def mask_values(text: str) -> str:
+    """Like `redact`, but with all of the user's known values."""
+    return secret_values.mask_all(_redact_swarm_secrets(text))
+
+
+def mask_passwords(output: str) -> str:
+    """Mask what its surroundings show to be secret: a password in a URL or an assignment, or an env file's line."""
+    output = PASSWORD_IN_URL.sub(rf"\1{MARKER}@", output)
+    for pattern in _ASSIGNED_SECRETS:
+        output = pattern.sub(rf"\1{MARKER}", output)
+    return _QUOTED_ENV_LINE.sub(rf"\1{MARKER}", output)
+
+
+def _redact_swarm_secrets(text: str) -> str:
     text = _GOSSIP_KEYS.sub("Keys:[redacted]", text)
     text = _OVERLAY_KEY.sub("Key: [redacted]", text)
     if "SWM" in text or "PRIVATE" in text:  # a quick test, before the slow patterns

@@ -15,7 +15,7 @@ from swarmdrill._internal.base.errors import is_unmet_expectation
 from swarmdrill._internal.base.events import Event, Looked, Outcome, SeenLog, Span, StepStatus, Subscriber
 from swarmdrill._internal.base.messages import NO_MESSAGE, Argument, Message, as_message, message, summarize_error
 from swarmdrill._internal.base.phases import Stage
-from swarmdrill._internal.base.redaction import redact
+from swarmdrill._internal.base.redaction import mask_values, redact
 from swarmdrill._internal.base.text import strip_control_characters
 
 _Value = TypeVar("_Value")
@@ -231,10 +231,10 @@ def emit_command_finished(
             at=time.time() if at is None else at,
             step=_current_step.get(),
             machine=machine,
-            command=redact(command),
+            command=mask_values(command),
             exit_status=exit_status,
-            stdout="" if _is_output_hidden.get() else redact(strip_control_characters(stdout)),
-            stderr=redact(strip_control_characters(stderr)),
+            stdout="" if _is_output_hidden.get() else mask_values(strip_control_characters(stdout)),
+            stderr=mask_values(strip_control_characters(stderr)),
             duration=duration,
             why=_redacted(why),
             polling=_is_polling.get(),
@@ -245,7 +245,7 @@ def emit_command_finished(
 def observe(title: Message, text: Message | str, *, machine: str = "") -> None:
     """Record `text`, redacted, as evidence of the current step."""
     title = _redacted(title)
-    text = text.redacted() if isinstance(text, Message) else redact(strip_control_characters(text))
+    text = text.redacted() if isinstance(text, Message) else mask_values(strip_control_characters(text))
     TRACE.emit(events.Observation(at=time.time(), step=_current_step.get(), machine=machine, title=title, text=text))
 
 

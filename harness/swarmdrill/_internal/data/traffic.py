@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from swarmdrill._internal.base import trace
+from swarmdrill._internal.base import secret_values, trace
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import Message, join_messages, message, summarize_error
+from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.execution import background, servers, steps
 from swarmdrill._internal.execution.error_lines import find_error_lines, safe_lines
@@ -66,6 +67,7 @@ class Traffic:
     def start(self, declared: DeclaredData, roles: MachineRoles) -> None:
         """Start the traffic on the new deployment. Raises UsageProblem unless every step succeeds once."""
         self._declared = declared
+        secret_values.remember_variables(self._variables)
         for number, step in enumerate(declared.data.traffic):
             if self._service_of(step) not in declared.stand_in_services:  # those lack the step's programs
                 self._steps[number] = step
@@ -75,7 +77,7 @@ class Traffic:
                 continue
             why = tally.describe_failure()
             require_healthy_lab(roles.cluster, reasons=[] if tally.last_error else [timeout_finding(why)])
-            output = steps.mask_variables(tally.last_error, self._variables).strip()
+            output = mask_output(tally.last_error).strip()
             text = message(
                 "This traffic never succeeds, even before the backup: {why:;}", why=[*filter(None, (why, output))]
             )
@@ -156,7 +158,7 @@ class Traffic:
                         "that the backup releases its locks",
                         why=failures[name],
                     )
-                output = steps.mask_variables(tally.last_error, self._variables)
+                output = mask_output(tally.last_error)
                 lines = find_error_lines(output)[:_ERROR_LINES] or safe_lines(output)[-_ERROR_LINES:]
                 errors += [message("{name}: {why}", name=name, why=each) for each in lines]
         return failures, errors

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.attribution import DockerFailure
 from swarmdrill._internal.judge.checks import MISNAMED_NODE_BUG
@@ -86,7 +87,7 @@ def find_bugs_in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:
     failed = [run for run in runs if not run.succeeded and not run.step.allow_failure]
     if all(run.phase == "restore" and LOST_LEADERSHIP in _last_output_line(run) for run in failed):
         for run in failed:
-            line = _last_output_line(run)
+            line = mask_output(_last_output_line(run))
             yield DockerFailure(message("{machine}: {line}", machine=run.machine, line=line), _ABORTED_RESTORE_CAUSES)
 
 

@@ -7,7 +7,8 @@ lines are chosen by their words. They explain a failure, and never decide a verd
 import re
 from collections.abc import Sequence
 
-from swarmdrill._internal.base.redaction import redact
+from swarmdrill._internal.base.redaction import mask_output, mask_passwords, redact
+from swarmdrill._internal.base.secret_values import cut_outside_secrets
 from swarmdrill._internal.base.text import strip_terminal_codes
 
 MAX_LINES, MAX_LINE_LENGTH = 5, 200
@@ -38,8 +39,6 @@ _EXPECTED_ERRORS = re.compile(
     r"|Using a password (on|with) .*command line|\b0 document\(s\) failed"
     r"|A partial dump from a server that has GTIDs"  # which MySQL has by default from 9.5
 )
-_PASSWORD_IN_URL = re.compile(r"(://[^\s:/@]*:)\S+@")
-_ASSIGNED_SECRET = re.compile(r"((?:pass(?:word|wd|phrase)|secret|token|key)=)(\"[^\"]*\"|'[^']*'|\S+)", re.IGNORECASE)
 
 
 def find_error_lines(output: str) -> tuple[str, ...]:
@@ -81,11 +80,12 @@ def is_harmless(line: str) -> bool:
 
 
 def safe_lines(output: str) -> list[str]:
-    """Return all non-empty lines of `output`, made safe in the same way."""
-    return [*filter(None, map(_make_safe, redact(strip_terminal_codes(output)).splitlines()))]
+    """Return all non-empty lines of `output`, masked and shortened for a report."""
+    return [*filter(None, map(_make_safe, mask_output(strip_terminal_codes(output)).splitlines()))]
 
 
 def _make_safe(line: str) -> str:
     line = "".join(filter(str.isprintable, " ".join(line.split())))
-    line = _ASSIGNED_SECRET.sub(r"\1[redacted]", _PASSWORD_IN_URL.sub(r"\1[redacted]@", line))
-    return line if len(line) <= MAX_LINE_LENGTH else f"{line[: MAX_LINE_LENGTH - 3]}..."
+    if mask_passwords(line) != line:  # a known value comes first, because the patterns would split it at a space
+        line = mask_output(line)
+    return line if len(line) <= MAX_LINE_LENGTH else f"{cut_outside_secrets(line, MAX_LINE_LENGTH - 3)}..."

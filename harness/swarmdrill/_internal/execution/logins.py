@@ -33,6 +33,6 @@ def log_in(drill: LoadedDrill, roles: MachineRoles, environment: Mapping[str, st
             password = environment[login.password_env]
             result = run_shell_line(roles.client, line, variables, timeout=LOGIN_SECONDS, stdin=password)
             if result.exit_code != 0:
-                why = result.interruption or result.output_tail.strip()
+                why = result.interruption or result.masked_output.strip()
                 what = message("login to {registry} failed: {why}", registry=login.registry, why=why)
                 raise drill.file.error_at(("logins", number), what)

@@ -157,7 +157,7 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles,
             environment = {**exported, **drill.variables, "DOCKER_HOST": f"ssh://{roles.cluster.managers[0].name}"}
             result = steps.run_shell_line(roles.client, line, environment, timeout=DEPLOY_SECONDS)
             if result.exit_code != 0:
-                why = result.interruption or result.output_tail.strip()
+                why = result.interruption or result.masked_output.strip()
                 error_class = UsageProblem if result.exit_code is None else StackRefused  # None: Docker did not finish
                 raise error_class(message("stack {name} cannot be deployed: {why}", name=name, why=why))
 

@@ -8,9 +8,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
-from swarmdrill._internal.base import trace
+from swarmdrill._internal.base import secret_values, trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.execution.background import (
     OUTPUT_TAIL_BYTES,
@@ -36,7 +37,6 @@ _MISSING_TOOL = message(
 _Executor = Callable[[Machine, Mapping[str, str]], "CommandExit"]  # runs a step with these variables
 # With `tty`, the end of a step's input reaches `docker run -it` as a NUL, which the container's terminal echoes.
 _ECHOED_END_OF_INPUT = re.compile(r"^\^@", re.MULTILINE)
-_SECRET_NAME = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)  # variables to redact, even in `set -x` output
 
 
 @dataclass(frozen=True)
@@ -183,8 +183,9 @@ def in_terminal(line: str) -> str:
 
 @dataclass(frozen=True)
 class CommandExit:
-    """The result of a command. `error_lines` are the first error messages in its whole output, ready for a report.
+    """The result of a command. `error_lines` are the first error messages in its whole output.
 
+    Checks read those and `output_tail`. A report may quote only `masked_errors` and `masked_output`.
     If `output_tail` is not the whole output, `long_output` is the name by which `search_output` finds that.
     """
 
@@ -195,6 +196,17 @@ class CommandExit:
     error_lines: tuple[str, ...] = ()
     long_output: str = ""
 
+    @property
+    def masked_output(self) -> str:
+        output = self.output_tail
+        if self.long_output:  # the first line is cut off, perhaps inside a secret; of a single line, drop a word
+            output = output.partition("\n" if "\n" in output.strip() else " ")[2]
+        return mask_output(output)
+
+    @property
+    def masked_errors(self) -> tuple[str, ...]:
+        return tuple(map(mask_output, self.error_lines))
+
 
 def run_shell_line(
     machine: Machine, line: str, variables: Mapping[str, str], *, timeout: float, stdin: str = "", label: str = ""
@@ -204,6 +216,7 @@ def run_shell_line(
     The command ends when its shell exits, and background processes keep running. After `timeout` seconds (more on
     a slow host), it is killed with all its children. A `label` is recorded in place of the command.
     """
+    secret_values.remember_variables(variables)
     environment = {**ROOT_VARIABLES, **variables}
     exports = "\n".join(f"export {name}={shlex.quote(value)}" for name, value in environment.items())
     script = f"{exports}\nmkdir -p {PROCEDURE_DIRECTORY}\ncd {PROCEDURE_DIRECTORY}\n/bin/bash -c {shlex.quote(line)}"
@@ -223,28 +236,20 @@ def run_shell_line(
         error_output = ""
         with suppress(LabBroken):  # the step's result is valid without its error lines
             error_output = search_output(machine, name, ERROR_PATTERN)
-    output = mask_variables(strip_control_characters(output), variables)
-    error_output = mask_variables(strip_control_characters(error_output), variables)
+    error_lines = find_error_lines(strip_control_characters(error_output))
+    result = CommandExit(
+        status, interruption, strip_control_characters(output), lost_connection, error_lines, long_output
+    )
     trace.emit_command_finished(
         machine.name,
         label or line,
         exit_status=status,
-        stdout=output,
+        stdout=result.masked_output,
         stderr=str(interruption),
         duration=time.monotonic() - started,
         why=message("a step of the procedure"),
     )
-    return CommandExit(status, interruption, output, lost_connection, find_error_lines(error_output), long_output)
-
-
-def mask_variables(output: str, variables: Mapping[str, str]) -> str:
-    """Replace each secret variable's value, and each line of a value that has several, by the variable's name."""
-    for variable, value in variables.items():
-        if _SECRET_NAME.search(variable):
-            for part in dict.fromkeys([value, *value.splitlines()]):  # without duplicates, the whole value first
-                if part.strip():
-                    output = output.replace(part, f"${variable}")
-    return output
+    return result
 
 
 def _why_skipped(step: Step, targets: Sequence[Machine]) -> Message:
@@ -276,7 +281,7 @@ def require_steps_succeeded(runs: Sequence[StepRun]) -> None:
         raise LabBroken(message("{machines:,} cannot be reached", machines=lost_connection))
     for run in runs:
         if not run.succeeded and not run.step.allow_failure:
-            why = run.result.interruption or run.result.output_tail.strip() or f"exit {run.result.exit_code}"
+            why = run.result.interruption or run.result.masked_output.strip() or f"exit {run.result.exit_code}"
             text = message(
                 "The {phase} step `{line}` failed on {machine}: {why}",
                 phase=run.phase,

@@ -2,15 +2,16 @@
 
 from collections.abc import Mapping
 
+from swarmdrill._internal.base import secret_values
 from swarmdrill._internal.execution.error_lines import find_error_lines, safe_lines
-from swarmdrill._internal.execution.steps import mask_variables
 
 _LAST_LINES = 3
 
 
 def select_task_output(output: str, environment: Mapping[str, str]) -> tuple[str, ...]:
     """Return the last lines. If none reads like an error, as in a stack trace, the last one that does comes first."""
-    lines = safe_lines(mask_variables(output, environment))
+    secret_values.remember_variables(environment)
+    lines = safe_lines(output)
     last_lines = lines[-_LAST_LINES:]
     errors = [line for line in lines if find_error_lines(line)]
     if errors and errors[-1] not in last_lines:

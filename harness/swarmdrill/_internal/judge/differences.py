@@ -7,6 +7,7 @@ from os.path import commonprefix
 from typing import Any
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.redaction import mask_values
 
 MAX_VALUE_LENGTH = 48  # in characters, for a value in a brief description
 _ELLIPSIS = "…"
@@ -70,7 +71,8 @@ def _format_difference(difference: Difference, before: str, after: str) -> Messa
 def _format_value(value: Any) -> str:
     if value is None:
         return "nothing"
-    return value if isinstance(value, str) and value else json.dumps(value, sort_keys=True, ensure_ascii=False)
+    text = value if isinstance(value, str) and value else json.dumps(value, sort_keys=True, ensure_ascii=False)
+    return mask_values(text)  # a command or label can hold an interpolated password
 
 
 def _shorten(text: str, common_length: int) -> str:

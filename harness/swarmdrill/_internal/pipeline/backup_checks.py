@@ -38,14 +38,14 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
         if run.succeeded:
             continue
         line = run.title
-        output = run.result.output_tail.strip().splitlines()[-_OUTPUT_LINES:]
+        output = run.result.masked_output.strip().splitlines()[-_OUTPUT_LINES:]
         evidence = (f"$ {run.step.run.strip() or line}", *output)
         status = run.result.exit_code  # None after a timeout or a lost connection
         if status is None or run.result.interruption:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)
         else:
             text = message("{phase}: `{line}`: exit status {status}", phase=run.phase, line=line, status=status)
-            if error := find_final_error(run.result.output_tail, run.result.error_lines):
+            if error := find_final_error(run.result.masked_output, run.result.masked_errors):
                 text = message("{text}: {words}", text=text, words=error)
         cause = Cause.STEP_TIMED_OUT if status is None else Cause.STEP_FAILED
         yield Reason(cause, text, run.machine, allowed=run.step.allow_failure, evidence=evidence)

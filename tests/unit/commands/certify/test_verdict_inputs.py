@@ -143,4 +143,4 @@ def test_passphrase_in_step_output_is_redacted(monkeypatch: pytest.MonkeyPatch) 
         machine("manager1"), "./backup.sh", {"PASSPHRASE": "hunter2", "DIR": "/srv"}, timeout=1
     )
     # The value of PASSPHRASE is replaced by its name. DIR is no secret, so its value stays.
-    assert result.output_tail == "+ gpg --passphrase $PASSPHRASE /srv"
+    assert result.masked_output == "+ gpg --passphrase $PASSPHRASE /srv"

@@ -21,7 +21,7 @@ def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> 
     runs_by_errors: dict[_ErrorKey, list[StepRun]] = {}
     for run in runs:
         if run.result.error_lines:
-            runs_by_errors.setdefault((run.phase, run.title, run.result.error_lines), []).append(run)
+            runs_by_errors.setdefault((run.phase, run.title, run.result.masked_errors), []).append(run)
     affected_machines = {each.machine for each in without_warnings(findings)}
 
     def sort_key(key: _ErrorKey) -> tuple[bool, ...]:

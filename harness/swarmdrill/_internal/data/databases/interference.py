@@ -19,6 +19,6 @@ def require_steps_unaffected_by_writer(runs: Sequence[StepRun]) -> None:
                     "handles only the tables that it knows, set writer: false in data.databases.",
                     phase=run.phase,
                     line=title_of(run.step),
-                    error=errors[0],
+                    error=run.result.masked_errors[0],
                 )
             )

@@ -3,6 +3,7 @@
 from collections.abc import Collection
 
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.replies import DaemonError, short_error
@@ -25,7 +26,7 @@ def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str,
                 reply = machine.engine.docker(*argv, why=why)
                 if reply.succeeded and probe.accepts_response(reply.stdout):
                     return "", True
-                error = short_error(strip_control_characters(reply.stderr))
+                error = short_error(mask_output(strip_control_characters(reply.stderr)))
                 failure = "returned unexpected output" if reply.succeeded else f"says {error}"
                 last_error, has_run = f"{container.container_id[:12]} on {machine.name} {failure}", True
         except DaemonError as refusal:

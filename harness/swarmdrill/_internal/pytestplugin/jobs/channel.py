@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from swarmdrill._internal.base import secret_values
 from swarmdrill._internal.base.errors import ClaimRefuted, SwarmdrillError, UsageProblem
 from swarmdrill._internal.base.messages import message, message_from_error, quoted, summarize_error
 from swarmdrill._internal.pipeline.job import JOB_PLUGIN_NAME, Job, JobError
@@ -16,6 +17,7 @@ from swarmdrill._internal.pytestplugin.jobs.junit import ClassNames
 from swarmdrill._internal.pytestplugin.session import worker_id, worker_input_of
 
 _RESULTS_ATTRIBUTE = "swarmdrill_job"
+_SECRETS_INPUT = "swarmdrill_secrets"
 
 
 def job_of(config: pytest.Config) -> Job[Any, Any] | None:
@@ -41,6 +43,7 @@ def is_quiet_job(config: pytest.Config) -> bool:
 def pytest_configure(config: pytest.Config) -> None:
     if JOB_PLUGIN_NAME in worker_input_of(config):  # an xdist worker: rebuild the job from the controller's request
         request = pickle.loads(worker_input_of(config)[JOB_PLUGIN_NAME])
+        secret_values.remember(pickle.loads(worker_input_of(config)[_SECRETS_INPUT]))
         config.pluginmanager.register(Job(request), JOB_PLUGIN_NAME)
     if job := job_of(config):
         config.pluginmanager.register(_Channel(job, is_worker=bool(worker_id(config))))
@@ -58,6 +61,7 @@ class _Channel:
     @pytest.hookimpl(optionalhook=True)
     def pytest_configure_node(self, node: Any) -> None:
         node.workerinput[JOB_PLUGIN_NAME] = pickle.dumps(self._job.request)
+        node.workerinput[_SECRETS_INPUT] = pickle.dumps(secret_values.list_remembered())
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self) -> None:

@@ -11,15 +11,16 @@ from typing import Any
 
 import yaml
 
-from swarmdrill._internal.base import programs
+from swarmdrill._internal.base import programs, secret_values
 from swarmdrill._internal.base.documents.text_file import read_text
 from swarmdrill._internal.base.documents.yaml_file import YamlFile
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.lab.machines import hosts
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
 from swarmdrill._internal.request.compose_file import ComposeFile, expand_port_entry
-from swarmdrill._internal.request.file_sizes import require_text_size
+from swarmdrill._internal.request.stacks.env_files import require_valid_env_file
 from swarmdrill._internal.request.variables import FREE_TEXT_KEYS, choose_placeholders, find_uses, interpolate
 
 Model = dict[str, Any]  # a stack, or a part of one, as parsed YAML
@@ -120,6 +121,7 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
             return _parse_docker_output(result.stdout, directory, absent_env_files)
         # Either the stack is invalid or the client lacks `stack config`. Only a client that has it lists this option.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
+            secret_values.remember_variables(variables)  # the error may quote one
             raise UsageProblem(_describe_rejection(sources, result.stderr))
     if len(sources) > 1:  # no usable client, and `_resolve_without_docker` cannot merge files
         text = message("Override files need Docker CLI 23.0 or later. Upgrade the CLI, or merge the files.")
@@ -132,7 +134,9 @@ def _describe_rejection(sources: Sequence[YamlFile], stderr: str) -> Message:
     key_errors = list(_locate_forbidden_keys(sources)) if "forbidden properties" in why else []
     if key_errors:
         return message("{lines:lines}", lines=key_errors)
-    return _locate(sources, _deepest_key_in_error(sources, why), message("Docker rejects this stack: {why}", why=why))
+    return _locate(
+        sources, _deepest_key_in_error(sources, why), message("Docker rejects this stack: {why}", why=mask_output(why))
+    )
 
 
 def _run_stack_config(
@@ -155,7 +159,7 @@ def _run_stack_config(
 def _check_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
     """Return the paths of the missing files under `services.NAME.env_file`, by key path.
 
-    Raises UsageProblem if one of the others is too large.
+    Raises UsageProblem if one of the others is invalid.
     """
     paths = {}
     for key_path, text in source.texts.items():  # each scalar value, as written
@@ -163,7 +167,7 @@ def _check_env_files(source: YamlFile, variables: Mapping[str, str], directory: 
             case ("services", _, "env_file", *_):
                 paths[key_path] = _absolute_path(interpolate(text, variables), directory)
                 try:
-                    require_text_size(Path(paths[key_path]))
+                    require_valid_env_file(Path(paths[key_path]))
                 except UsageProblem as problem:
                     raise source.error_at(key_path, problem.message) from None
     return {key_path: path for key_path, path in paths.items() if not Path(path).is_file()}

@@ -59,7 +59,7 @@ def summarize_steps(runs: Sequence[StepRun], not_run: Sequence[Message] = ()) ->
     failed_runs = [each for each in runs if not each.succeeded]
     lines = []
     for run in failed_runs or runs:
-        lines += [f"{run.machine}: {line}" for line in run.result.output_tail.splitlines()[-_OUTPUT_LINES:]]
+        lines += [f"{run.machine}: {line}" for line in run.result.masked_output.splitlines()[-_OUTPUT_LINES:]]
     return StepResults((*failures, *not_run), tuple(dict.fromkeys(lines)))
 
 
