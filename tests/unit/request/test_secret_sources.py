@@ -151,6 +151,7 @@ def test_only_distinctive_values_are_masked_outside_output(load: Callable[..., N
     assert redact("app_postgres: postgres:16.4-alpine restored") == "app_postgres: postgres:16.4-alpine restored"
     assert json.loads(redact_json('{"restored": "a\\nabcd-1234"}')) == {"restored": "a\n$LICENCE"}
     assert mask_output("postgres restored") == "$DB_PASSWORD $MODE"
+    assert mask_output("app_postgres: /var/lib/postgresql") == "app_postgres: /var/lib/postgresql"
 
 
 def test_checks_read_the_output_unmasked(load: Callable[..., None]) -> None:

@@ -11,14 +11,14 @@ MIN_PIECE_LENGTH = 8  # a shorter text is often part of an unrelated word
 Span = tuple[int, int]  # the start and end of a match
 
 _WRAP = re.compile(r"\r?\n[ \t]*")
-_TOKEN = re.compile(r"""\s+|[\\'"]+|.""")
+_TOKEN = re.compile(r"""\s+|[\\'"]+|.""", re.ASCII)
 # Shells, JSON and SQL protect a quote with more quotes and backslashes. `set -x` prints it as '\''.
 _QUOTES = r"""(?:[\\'"]|%(?:22|27|5[Cc])|&(?:quot|apos|#\w+);|(?<=\\)u00(?:22|27))+"""
 _WHITESPACE = r"(?:\s|\\+[ nrt]|%(?:20|0[9AaDd])|\+)+"
 _HTML_NAMES = {"&": "amp", "<": "lt", ">": "gt"}
 # A word also starts after an option's letter (`-pVALUE`) and after an escape.
-_WORD_START = r"(?:(?<![A-Za-z0-9])|(?<=[\s']-[A-Za-z])|(?<=\\[nt])|(?<=%[0-9A-F]{2}))"
-_WORD_END = r"(?![A-Za-z0-9])"
+_WORD_START = r"(?:(?<!\w)|(?<=[\s']-[A-Za-z])|(?<=\\[nt])|(?<=%[0-9A-F]{2}))"
+_WORD_END = r"(?!\w)"
 _ORDINARY_WORD = re.compile(r"[\W_]?[A-Za-z]?[a-z]{,11}[\W_]?")
 _ELLIPSES = ("...", "…")
 
@@ -35,7 +35,7 @@ def find_anchor(value: str) -> str:
 
 
 def find_value(value: str, text: str) -> Iterator[Span]:
-    """Yield each place where the whole value is printed. A short value counts only as a word of its own."""
+    """Yield each place where the whole value is printed. A short or ordinary word must stand alone."""
     return (match.span() for match in _compile(value).finditer(text))
 
 
@@ -72,14 +72,14 @@ def _find_starts(value: str, text: str) -> Iterator[Span]:
 @cache
 def _compile(value: str) -> re.Pattern[str]:
     parts = [_pattern_for(token) for token in _TOKEN.findall(value)]
-    if len(value) < MIN_PIECE_LENGTH:
-        return re.compile(_WORD_START + "".join(parts) + _WORD_END)
-    return re.compile(f"(?:{_WRAP.pattern})?".join(parts))
+    pattern = ("" if len(value) < MIN_PIECE_LENGTH else f"(?:{_WRAP.pattern})?").join(parts)
+    is_word = len(value) < MIN_PIECE_LENGTH or _ORDINARY_WORD.fullmatch(value)
+    return re.compile(_WORD_START + pattern + _WORD_END if is_word else pattern, re.ASCII)
 
 
 def _pattern_for(token: str) -> str:
     """Return a pattern for one character, or for a run of quotes or of whitespace."""
-    if token.isspace():
+    if token.isspace() and token.isascii():
         return _WHITESPACE
     if token[0] in "\\'\"":
         return _QUOTES
