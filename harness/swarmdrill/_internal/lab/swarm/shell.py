@@ -9,6 +9,7 @@ from pathlib import Path
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.base.redaction import mask_values
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.lab.machines.ssh import CommandResult, CommandTimeout, SshConnection
 
@@ -54,7 +55,7 @@ class Shell:
                 name=self,
                 exit_status=result.exit_status,
                 pasteable=self.ssh_command_line(command),
-                stderr=(result.stderr or result.stdout).strip(),
+                stderr=mask_values((result.stderr or result.stdout).strip()),
             )
             raise CommandFailed(summary)
         return result
