@@ -286,7 +286,7 @@ save_files() {
         database=$(find_file '.*\.(db|sqlite3?|aof)')
         [[ ! $database ]] || say "Warning: if $database is in use, its copy can be torn. See --sqlite and --type."
     fi
-    tar --create --numeric-owner --xattrs --directory="$data" .
+    tar --create --sparse --numeric-owner --xattrs --directory="$data" .
 }
 
 save() {
@@ -474,7 +474,7 @@ add_other_files() {
     for name in "${file_names[@]}"; do
         cp "$work/checked/file" "$folder/$name"
         model=$data${location#"$target"}/${file_names[0]}
-        [[ ! -f $model ]] || chmod --reference="$model" "$folder/$name"
+        [[ ! -f $model ]] || cp --attributes-only --preserve=mode,xattr "$model" "$folder/$name"
         [[ -f $model && $type == sqlite ]] || model=$folder
         chown --reference="$model" "$folder/$name"
     done
@@ -493,26 +493,21 @@ build_files() {
         [[ $ends == *$': ./\n'* ]] || fail "The entries of $backup do not begin with ./ at the volume's top. $advice"
         # Each entry can take 4 kB more on the disk than in the archive, whose blocks have 512 bytes.
         check_room $((BASH_REMATCH[1] * 4096 + BASH_REMATCH[2] * 512))
-        tar --extract --numeric-owner --same-permissions --xattrs --file="$backup" --directory="$new"
+        # The attributes include ACLs and capabilities. With --acls, tar would remove those ACLs again.
+        tar --extract --numeric-owner --same-permissions --xattrs --xattrs-include='*' --file="$backup" --directory="$new"
     fi
     has_files "$new" || fail "$backup has no files."
     [[ ! -d $new/_data || -d $data/_data ]] || fail "$backup is of the volume's parent. $advice"
 }
 
-# list_entries DIRECTORY: print the depth and path of each entry. Servers number their own files anew, so those are left out.
-list_entries() {
-    local filter=()
-    [[ $type == files ]] || filter=(-maxdepth 1 -regextype posix-extended ! -regex '.*([.](pid|wt|log|[0-9]+)|/ibtmp1)')
-    [[ ! -d $1 ]] || find "$1/." -mindepth 1 "${filter[@]}" ! -type s -printf '%d %P\n' | LC_ALL=C sort
-}
+list_entries() { [[ ! -d $1 ]] || (cd "$1" && find . ! -type s -print0) | LC_ALL=C sort -z; }
 
+# name_missing_entries DIRECTORY: print a line for each directory of the data, with the names that DIRECTORY lacks.
 name_missing_entries() {
-    local missing part=${location#"$target"}
-    LC_ALL=C comm -23 <(list_entries "$data$part") <(list_entries "$new$part") | sort -n | cut -d' ' -f2- | mapfile -t missing
-    ((${#missing[@]})) || return 0
-    say "Note: the new directory lacks ${#missing[@]} of the present files and directories. Only the kept one will have them:"
-    printf '    %s\n' "${missing[@]:0:20}" >&2
-    ((${#missing[@]} <= 20)) || say "    and $((${#missing[@]} - 20)) more"
+    LC_ALL=C comm -z -23 <(list_entries "$data") <(list_entries "$1") | jq -Rrs '[split("\u0000")[] | select(. != "") | split("/")]
+        | (map({key: join("/"), value: true}) | from_entries) as $gone | map(select($gone[.[:-1] | join("/")] | not))
+        | select(length > 0) | "Note: the swap takes these out of the live path. Only the kept directory will have them:",
+          (group_by([-length, .[:-1]])[] | "    \(.[0][:-1] | join("/"))/: \(map(.[-1]) | join(", "))")'
 }
 
 ### Replace the data
@@ -605,6 +600,7 @@ list_kept() {
 
 # swap_in DIRECTORY
 swap_in() {
+    name_missing_entries "$1"
     name_kept_directory
     sync --file-system "$1" "$STATE"
     check_users
@@ -640,7 +636,6 @@ restore() {
     chown "$owner" "$new"
     chmod --reference="$data" "$new"
     "build_$type"
-    ((${#file_names[@]})) || name_missing_entries
     stop_service
     ((${#file_names[@]} == 0)) || add_other_files
     swap_in "$new"

@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shutil
+import struct
 import subprocess
 import uuid
 from collections.abc import Callable
@@ -264,9 +265,8 @@ def test_restore_keeps_what_it_replaces(serve, tmp_path, name):
         service.run("restore", tmp_path).assert_refused("is a directory")
 
     restore = service.run("restore", stop=service.stop)
-    missing = re.findall(r"(?m)^    (\S+)$", restore.output.partition("Waiting")[0].partition("directory lacks")[2])
-    # This test's client leaves its history in MongoDB's directory.
-    assert missing == {"files": ["newer"], "mongodb": [".dbshell"]}.get(name, []), restore.output
+    if case is FILES:
+        assert "will have them:\n    ./: newer\nRestored" in restore.output, restore.output
     kept = restore.kept
     service.server.restart()
     service.server.shell(case.health_check)
@@ -360,6 +360,67 @@ def test_bind_is_restored_in_its_directory_and_every_copy_stays(build_images, tm
         for text, kept in copies.items():
             run("go-back", kept).assert_succeeded()
             assert photo.read_text() == text
+
+
+def test_swap_names_what_lies_beside_the_servers_directory(serve):
+    service = serve(replace(POSTGRESQL, variables={**POSTGRESQL.variables, "PGDATA": f"{POSTGRESQL.target}/pgdata"}))
+    service.run("save").assert_succeeded()
+    names = [f"report.{number:02}" for number in range(25)]
+    for path in ("dumps/monday.gz", "pgdata/audit.log", "pgdata/pg_wal/notes", *names):
+        (service.data / path).parent.mkdir(exist_ok=True)
+        (service.data / path).touch()
+
+    def upload_and_stop():
+        (service.data / "late").touch()
+        service.stop()
+
+    restore = service.run("restore", stop=upload_and_stop)
+    print(restore.output)
+    missing = dict(re.findall(r"(?m)^    (\S+/): (.*)$", restore.output))
+    assert missing["./"].split(", ") == ["dumps", "late", *names]
+    assert missing["./pgdata/"] == "audit.log"
+    assert "notes" in missing["./pgdata/pg_wal/"]
+    (service.data / "since").touch()
+    assert "    ./: since\n" in service.run("go-back", restore.kept).output
+
+
+def read_metadata(directory):
+    metadata = {}
+    for path in (directory, *directory.rglob("*")):
+        status = path.stat()
+        attributes = {name: os.getxattr(path, name) for name in os.listxattr(path)}
+        is_sparse = status.st_blocks * 512 < status.st_size
+        fields = (status.st_uid, status.st_gid, status.st_mode, status.st_mtime_ns, status.st_nlink)
+        metadata[path.relative_to(directory)] = (*fields, is_sparse, attributes)
+    return metadata
+
+
+@pytest.mark.parametrize("source", ["archive", "directory"])
+def test_files_come_back_with_their_metadata(tmp_path, source):
+    data, backup = tmp_path / "data", tmp_path / "backup"
+    (data / "shared").mkdir(parents=True)
+    program = data / "shared/program"
+    program.write_text("older than its directory's default ACL")
+    os.chown(program, 123, 45)
+    os.link(program, data / "link")
+    subprocess.run(["truncate", "--size=10M", data / "sparse"], check=True)
+    # The kernel's forms of `user:33:rw-` and of cap_net_bind_service.
+    acl_entries = ((1, 7, -1), (2, 6, 33), (4, 5, -1), (16, 7, -1), (32, 0, -1))
+    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in acl_entries)
+    os.setxattr(data / "sparse", "system.posix_acl_access", acl)
+    os.setxattr(data / "shared", "system.posix_acl_default", acl)
+    os.setxattr(program, "security.capability", struct.pack("<5I", 0x2000001, 1 << 10, 0, 0, 0))
+    os.setxattr(program, "user.origin", b"upload")
+    saved = read_metadata(data)
+    spec = write_spec(tmp_path, "photos", {"Source": str(data), "Target": "/data"})
+    if source == "archive":
+        run_script(tmp_path, "save", "photos", backup, spec).assert_succeeded()
+    else:
+        subprocess.run(["cp", "-a", data, backup], check=True)
+    restore = run_script(tmp_path, "restore", "photos", backup, spec)
+    restore.assert_succeeded()
+    assert "Note" not in restore.output
+    assert read_metadata(data) == saved
 
 
 @pytest.fixture
