@@ -7,10 +7,11 @@ import re
 from collections.abc import Iterator, Sequence
 
 import pytest
+import yaml
 
 from product.booted import booted_cluster
 from product.checkout import PROVIDER
-from product.runbook import Operator
+from product.runbook import PAGE, Operator
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.training.setup_actions import make_expired_certificate
 
@@ -30,9 +31,11 @@ ARCHIVE = f"tar -czf /root/state.tgz {STATE}"
 IMAGE = r"""set -- /usr/bin/sleep /usr/bin/cat
 tar -ch --hard-dereference "$@" $(ldd "$@" | grep -oP '/\S+(?= \(0x)' | sort -u) | docker import - idle"""
 CREATE = "docker service create -dq --no-resolve-image --init --endpoint-mode=dnsrr"
+IDLE = {"image": "idle", "command": ["sleep", "9999"], "init": True}
 CUT_OFF = "OUTPUT -p tcp --dport 2377 -j REJECT --reject-with tcp-reset"
 RESTORE = "Restore all managers"
 PIN = "Pin a service"
+SPLIT = "Split a service with several replicas"
 
 
 @pytest.fixture(scope="module")
@@ -162,7 +165,7 @@ def test_no_leader_with_a_late_worker(operator: Operator) -> None:
 
 
 def test_waiting_tasks_start_only_once_and_only_with_their_data(operator: Operator) -> None:
-    """The pin reaches a start-first service and further replicas late. Their unpinned tasks must never start."""
+    """The pin reaches a start-first service late, and `many` shares one volume. No unpinned task may start."""
     form_swarm(operator)
     for home in HOMES:
         operator.run("manager1", f"docker service update -d --update-order start-first on-{home}")
@@ -172,13 +175,88 @@ def test_waiting_tasks_start_only_once_and_only_with_their_data(operator: Operat
     operator.run("manager1", "docker service update -d --constraint-rm node.role==worker many")
     operator.paste("manager1", "Pause scheduling")
     operator.run_on_each(HOMES, "docker kill $(docker ps -q)")
+    operator.assert_refuses("several replicas", "manager1", PIN, 2, SERVICE="many", NODE="worker1")
+    operator.run("manager1", "docker service scale -d many=1")
     pin(operator, "many", "worker1")
     resume(operator)
+    operator.wait("manager1", "docker service ls | grep many.*1/1")
+    operator.run("manager1", "docker service scale -d many=3")
     operator.wait("manager1", "docker service ls | grep -cE '1/1|3/3' | grep -x 4")
     for home in HOMES:
         assert ("many" in operator.run(home, "docker volume ls -q")) == (home == "worker1")
         assert len(operator.run(home, "docker ps -aqf name=on-").split()) == 2
     operator.paste("manager1", PIN, 3, SERVICE="many", NODE="worker1")
+    assert_recovered(operator)
+
+
+def deploy_replicas_with_data(operator: Operator, homes: Sequence[str]) -> dict[str, str]:
+    """Run `store`, with a volume per slot, and `queue`, with one volume name. Return the slot volume of each node."""
+    placement = {"constraints": ["node.hostname!=manager1"], "max_replicas_per_node": 1}
+    deploy = {"replicas": 2, "endpoint_mode": "dnsrr", "placement": placement}
+    services = {name: IDLE | {"volumes": [f"{name}:/data"], "deploy": deploy} for name in ("store", "queue")}
+    volumes = {"store": {"name": "store-{{.Task.Slot}}"}, "queue": {}}
+    write_stack(operator, {"services": services, "volumes": volumes})
+    operator.run("manager1", "docker stack deploy --resolve-image=never -c /root/stack.yaml app")
+    operator.wait("manager1", "docker service ls | grep -c 2/2 | grep -x 2")
+    slot_volumes = {}
+    for home in homes:
+        slot_volumes[home] = operator.run(home, "docker volume ls -qf name=store-")
+        for volume in (slot_volumes[home], "app_queue"):
+            operator.run(home, f"echo {home} > /var/lib/docker/volumes/{volume}/_data/file")
+    return slot_volumes
+
+
+def resolve_in_task(service: str, name: str) -> str:
+    """Return a command that looks a name up as the service's task would. Its image has no tool for that."""
+    inspect = f"docker inspect $(docker ps -qf name={service}) -f"
+    look_up = f"mount --bind $({inspect} {{{{.ResolvConfPath}}}}) /etc/resolv.conf && getent ahostsv4 {name}"
+    return f'nsenter -n -t $({inspect} {{{{.State.Pid}}}}) unshare -m sh -c "{look_up}"'
+
+
+def write_stack(operator: Operator, stack: dict) -> None:
+    operator.cluster.machine("manager1").run("cat > /root/stack.yaml", stdin=yaml.safe_dump(stack | {"version": "3.8"}))
+
+
+def test_split_replicas_keep_their_data_through_a_lost_quorum(operator: Operator) -> None:
+    form_swarm(operator)
+    homes = ("manager2", "worker1")
+    slot_volumes = deploy_replicas_with_data(operator, homes)
+    operator.run_on_each(MANAGERS[1:], STOP)
+    operator.wait("manager1", "! docker node ls")
+    operator.paste("manager1", "No leader")
+    operator.assert_refuses("several replicas", "manager1", PIN, 2, SERVICE="app_store", NODE="worker1")
+
+    # The page's example, with the volumes that were found, and the same for `queue`.
+    (example,) = re.findall("(?s)```yaml\n(.*?)```", PAGE)
+    stores = yaml.safe_load(example)
+    queues = {"services": {}, "volumes": {"queue": {}}}
+    for number, home in enumerate(homes, 1):
+        store = stores["services"][f"store{number}"]
+        store.update(IDLE)
+        store["deploy"]["endpoint_mode"] = "dnsrr"
+        stores["volumes"][f"store{number}"]["name"] = slot_volumes[home]
+        queues["services"][f"queue{number}"] = IDLE | {"volumes": ["queue:/data"], "deploy": store["deploy"]}
+    operator.assert_refuses("missing.yaml", "manager1", SPLIT, SERVICE="app_store", FILE="missing.yaml", STACK="app")
+    operator.run("manager1", "docker service inspect app_store")
+    words = {"FILE": "/root/stack.yaml", "STACK": "--resolve-image=never app"}  # the image is in no registry
+    write_stack(operator, stores)
+    assert operator.paste_once("manager1", SPLIT, 1, SERVICE="app_store", **words)[0] == 0
+    write_stack(operator, queues)
+    operator.paste("manager1", SPLIT, SERVICE="app_queue", **words)
+    resume(operator)
+    for node in MANAGERS[1:]:
+        operator.paste(node, "Rejoin a node", 1, NODE=node)
+        rejoin(operator, node)
+    # Their block was pasted twice.
+    operator.run("manager1", "for n in 1 2; do docker service update -d --force app_queue$n; done")
+
+    for number, home in enumerate(homes, 1):
+        for service in ("store", "queue"):
+            container = f"$(docker ps -qf name=app_{service}{number})"
+            operator.wait(home, f"docker exec {container} cat /data/file | grep -x {home}")
+        assert operator.run(home, "docker volume ls -qf name=store-") == slot_volumes[home]
+    operator.wait("worker1", f"{resolve_in_task('app_store2', 'store')} | grep -c STREAM | grep -x 2")
+    operator.run("manager1", "docker stack rm app")
     assert_recovered(operator)
 
 
