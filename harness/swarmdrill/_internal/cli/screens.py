@@ -1,12 +1,15 @@
 """Check that a full-screen command can run in this terminal, or serve it to browsers."""
 
 import argparse
+import re
 import shlex
 import shutil
 import socket
 import sys
+import tempfile
 from collections.abc import Sequence
 from importlib.util import find_spec
+from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.messages import message
@@ -14,6 +17,8 @@ from swarmdrill._internal.cli.option_types import add_flag
 
 HOST, DEFAULT_PORT = "127.0.0.1", 8000
 MIN_COLUMNS, MIN_LINES = 80, 24
+# textual-serve's page loads a font from Google. Without it, the browser uses its own monospace font.
+_LINK_TO_ANOTHER_HOST = re.compile(r'<link\s[^>]*href="(?:https?:)?//[^>]*>')
 
 
 def add_serve_options(parser: argparse.ArgumentParser) -> None:
@@ -49,7 +54,13 @@ def serve(port: int, argv: Sequence[str]) -> ExitStatus:
         error = message("--serve {port}: that port is in use or reserved; choose another", port=port)
         raise UsageProblem(error) from None
     command = shlex.join([sys.executable, "-m", "swarmdrill", *argv, "--served"])
-    Server(command, host=HOST, port=port, title="swarmdrill").serve()
+    server = Server(command, host=HOST, port=port, title="swarmdrill")
+    with tempfile.TemporaryDirectory(prefix="swarmdrill-page-") as templates:
+        for template in server.templates_path.glob("*.html"):
+            page = _LINK_TO_ANOTHER_HOST.sub("", template.read_text(encoding="utf-8"))
+            Path(templates, template.name).write_text(page, encoding="utf-8")
+        server.templates_path = Path(templates)
+        server.serve()
     return ExitStatus.GOOD
 
 
