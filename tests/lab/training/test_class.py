@@ -59,6 +59,7 @@ def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
     check_network_and_memory_limits(offline_shell, first_login, second_login)
     solve_a_challenge(offline_shell, first_login, second_login)
     check_board(offline_shell)
+    read_the_runbook_and_inspect_a_backup(offline_shell, first_login)
     check_down_spares_other_labs(offline_shell, second_login)
     end_class_while_trainees_are_busy(offline_shell, first_login, second_login)
 
@@ -131,6 +132,15 @@ def check_board(shell: Shell) -> None:
     assert first_row[hints_column] == "?"
     assert second_row[state_column] == "shown"
     assert total_row[total_column] == "1/2"
+
+
+def read_the_runbook_and_inspect_a_backup(shell: Shell, login: str) -> None:
+    assert "swarm.unpacked" in run_checked(shell, f"{login} runbook restore-all-managers")
+    run_checked(shell, f"{login} ssh managers systemctl stop docker.socket docker")
+    run_checked(shell, f"{login} ssh managers cp -a /var/lib/docker/swarm /root/copy")
+    assert "the backups are consistent" in run_checked(shell, f"{login} inspect managers:/root/copy")
+    # The host has this file, and the node does not.
+    assert "is missing" in run_checked(shell, f"{login} inspect manager1:/root/bundle", status=2)
 
 
 def check_down_spares_other_labs(shell: Shell, second_login: str) -> None:

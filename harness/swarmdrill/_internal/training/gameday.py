@@ -163,7 +163,8 @@ class _GameDayOver:
             injected_at = time.time()
             challenge_setup.run_scripts(self.cluster, self.state.challenge.breaks)  # the fault's scripts
             GameDayEvent.BROKE.emit(at=injected_at)
-            self.state.save(self.lab)
+            self.state.save(self.lab)  # not earlier, or a check could find the swarm healthy, and count that as solved
+            scores.record_score(self.lab, self.state, "started", at=injected_at)
 
     def _seconds_left(self) -> float:
         return self.state.at + self.minutes * 60 - time.time()

@@ -6,6 +6,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.machines.plan import Node, Plan
 from swarmdrill._internal.training.classroom.allowlist import host_commands_for, strip_program_name
+from swarmdrill._internal.training.classroom.backup_copies import parse_backups
 from swarmdrill._internal.training.classroom.roster import SWARMDRILL_COMMAND, ClassRoster
 
 
@@ -58,6 +59,19 @@ def test_option_in_a_command_for_all_machines_is_passed_after_a_double_dash(lab:
     assert host_commands_for("ssh all --state-dir=/", lab, custom_challenges={}) == [
         (*SWARMDRILL_COMMAND, "ssh", "all", "--", "--state-dir=/")
     ]
+
+
+@pytest.mark.parametrize(
+    "words", ["", "/etc", "manager1/swarm-bk", "manager1:swarm-bk", "manager9:/root", "manager1:/a --policy=/etc/x"]
+)
+def test_inspect_takes_only_paths_on_the_labs_machines(lab: Lab, words: str) -> None:
+    with pytest.raises(UsageProblem):
+        parse_backups(words.split(), lab)
+
+
+def test_inspect_copies_each_backup_of_a_group_once(lab: Lab) -> None:
+    backups = parse_backups(["managers:/root/a.tgz", "manager1:/root/a.tgz", "manager1:/root/b"], lab)
+    assert list(map(str, backups)) == ["manager1:/root/a.tgz", "manager1:/root/b"]
 
 
 def test_challenge_number_is_replaced_by_its_name(lab: Lab) -> None:

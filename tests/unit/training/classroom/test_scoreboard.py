@@ -4,6 +4,7 @@ A challenge is a broken swarm to repair. Each trainee has a seat, with a lab and
 fixture is a class whose first two seats are trainee01 and trainee02.
 """
 
+import time
 import unicodedata
 
 import pytest
@@ -12,6 +13,7 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.text import display_width
 from swarmdrill._internal.lab.machines.lab import default_lab
+from swarmdrill._internal.training import challenge_setup, gameday
 from swarmdrill._internal.training.challenge_state import ChallengeState
 from swarmdrill._internal.training.classroom import scoreboard, scores
 from swarmdrill._internal.training.classroom.roster import ClassRoster
@@ -38,6 +40,8 @@ def _attempts(*events_per_attempt: str) -> list[TraineeAttempt]:
         pytest.param(["hint solved hint solved"], "solved 2:00 ?", 1, id="events after the first success are ignored"),
         pytest.param(["shown solved"], "shown 1:00", 0, id="a shown solution does not count"),
         pytest.param(["hint hint hint hint"], "working 83:00 ???", 0, id="at most three hints"),
+        pytest.param(["explained solved"], "solved 2:00 ???", 1, id="the explanation counts as all hints"),
+        pytest.param(["solved explained"], "solved 1:00", 1, id="the explanation is free after the repair"),
         pytest.param(["hint", "solved", "shown"], "solved 1:00", 1, id="best of three attempts"),
     ],
 )
@@ -92,6 +96,29 @@ def test_invalid_journal_is_named_in_the_error(class_roster: ClassRoster) -> Non
     journal.write_text("{}\n")
     with pytest.raises(UsageProblem, match=r"trainee02\.jsonl"):
         scoreboard.class_attempts(class_roster)
+
+
+def test_board_shows_a_built_in_challenge_by_its_number() -> None:
+    attempts = [TraineeAttempt("trainee01", name, 0, "working", 1, hints=0) for name in ("nested-backup", "mine")]
+    header, *_ = scoreboard.render_table(["trainee01"], attempts, "en", width=100).splitlines()
+    assert header.split() == ["#9", "mine"]
+
+
+def test_game_day_is_timed_from_its_fault_which_does_not_change_the_board(
+    class_roster: ClassRoster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lab = class_roster.seats[0].lab
+    lab.directory.mkdir(parents=True)
+    state = ChallengeState("lost-key", at=time.time() - 180, held=(), hidden=True)
+    board_before = scoreboard.render_board(class_roster, "en", width=100)
+    monkeypatch.setattr(challenge_setup, "run_scripts", lambda *_: None)
+    gameday._GameDayOver(None, lab, state, gameday.FaultPlan("lost-key", 179), minutes=20, on_tick=lambda _: None)()
+    assert scoreboard.render_board(class_roster, "en", width=100) == board_before
+
+    scores.record_score(lab, state, "solved", at=time.time() + 63)
+    (attempt,) = scoreboard.class_attempts(class_roster)
+    assert attempt.seconds == pytest.approx(63, abs=20)
+    assert "solved 1:" in scoreboard.render_board(class_roster, "en", width=100)
 
 
 def test_the_fault_of_a_game_day_is_not_revealed(class_roster: ClassRoster) -> None:

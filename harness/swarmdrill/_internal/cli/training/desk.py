@@ -6,20 +6,23 @@ import os
 import re
 import signal
 import sys
+import tempfile
 import termios
+from collections.abc import Sequence
 from contextlib import suppress
 from importlib import import_module
+from pathlib import Path
 from types import ModuleType
 
 from swarmdrill._internal.base import locations, programs
-from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
+from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.languages import resolve_language, translated
 from swarmdrill._internal.base.messages import Message, message, message_from_error
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.base.text import align_columns
 from swarmdrill._internal.lab.machines.lab import default_lab
-from swarmdrill._internal.training import briefing
-from swarmdrill._internal.training.classroom import allowlist, notices, roster
+from swarmdrill._internal.training import briefing, command_history
+from swarmdrill._internal.training.classroom import allowlist, backup_copies, notices, roster, runbook
 from swarmdrill._internal.training.classroom.notices import Notice
 
 HELP = {
@@ -28,6 +31,8 @@ HELP = {
     "brief": message("show the task again"),
     "ssh manager1": message("open a shell on that machine; `exit` comes back here"),
     "ssh managers COMMAND": message("run a command on all managers at once"),
+    "runbook [SECTION]": message("list the runbook's sections, or show one"),
+    "inspect managers:PATH": message("check the backup at that path on each manager, or on one, such as manager1"),
     "challenge check": message("show what is still wrong"),
     "challenge hint": message("show the next of three hints"),
     "challenge explain | reset": message("explain or restart the current challenge"),
@@ -53,10 +58,13 @@ class TraineeShell:
         except UsageProblem as problem:
             self._print_line(message_from_error(problem))
             return ExitStatus.BAD_REQUEST
+        except LabBroken as problem:  # a node cannot be reached, which must not end the login
+            self._print_line(message_from_error(problem))
+            return ExitStatus.LAB_BROKE
 
     def _dispatch(self, line: str) -> int:
         # Accept a trailing --lang, because the course's commands have one.
-        if with_language := re.fullmatch(r"((?:challenge|gameday) .*?) *--lang[= ](\S+)", line):
+        if with_language := re.fullmatch(r"((?:challenge|gameday|inspect|runbook) .*?) *--lang[= ](\S+)", line):
             line, language = with_language.groups()
             self.language = resolve_language(language)
         match line.split():
@@ -69,6 +77,12 @@ class TraineeShell:
                 self.language = resolve_language(language)
             case ["brief"]:
                 print(briefing.current_brief(default_lab(), self.language), flush=True)
+            case ["runbook"]:
+                print(runbook.render_contents(self.language), flush=True)
+            case ["runbook", *reference]:
+                print(runbook.render_section("-".join(reference).lower(), self.language), flush=True)
+            case ["inspect", *words]:
+                return self._inspect(words)
             case words:  # anything else runs on the host, if the allowlist permits it
                 custom_challenges = roster.load_roster().challenges
                 for command in allowlist.host_commands_for(line, default_lab(), custom_challenges):
@@ -78,6 +92,19 @@ class TraineeShell:
                 if custom_challenges and words in (["challenge"], ["challenge", "list"]):
                     print(*custom_challenges, sep="\n")  # add the class's own challenges to the list
         return ExitStatus.GOOD
+
+    def _inspect(self, words: Sequence[str]) -> int:
+        """Run `swarmdrill inspect` on copies of backups that are on the trainee's nodes."""
+        lab = default_lab()
+        options = [word for word in words if word in backup_copies.OPTIONS]
+        backups = backup_copies.parse_backups([word for word in words if word not in options], lab)
+        command_history.record_ssh_command(lab, "manager1", " ".join(["swarmdrill inspect", *words]))
+        with tempfile.TemporaryDirectory(prefix="inspect-", dir=lab.directory) as directory:
+            files = backup_copies.copy_backups(backups, lab, Path(directory))
+            for backup, file in zip(backups, files, strict=True):
+                print(f"{backup} -> {file}", flush=True)
+            inspect = (*roster.SWARMDRILL_COMMAND, "inspect", *options, *files)
+            return programs.run_interactively(["env", f"--chdir={directory}", *self._language_prefix(), *inspect])
 
     def _language_prefix(self) -> tuple[str, ...]:
         """Return an `env` prefix that selects the trainee's language, even if the host lacks that locale."""

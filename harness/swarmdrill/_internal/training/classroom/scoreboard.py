@@ -1,4 +1,7 @@
-"""Render a class's results as a table of seats (trainees' accounts) and challenges, or as CSV with every attempt."""
+"""Render a class's results as a table of seats (trainees' accounts) and challenges, or as CSV with every attempt.
+
+The class may see the table, so it names neither a challenge's fault nor the moment at which a game day's fault strikes.
+"""
 
 import csv
 import io
@@ -9,6 +12,7 @@ from datetime import UTC, datetime
 from swarmdrill._internal.base.languages import translated
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.text import align_columns, display_width
+from swarmdrill._internal.training import curriculum
 from swarmdrill._internal.training.classroom import notices, scores
 from swarmdrill._internal.training.classroom.roster import ClassRoster
 from swarmdrill._internal.training.classroom.scores import TraineeAttempt
@@ -34,6 +38,7 @@ def starting_seats(roster: ClassRoster, attempts: Sequence[TraineeAttempt]) -> l
 def render_board(roster: ClassRoster, language: str, width: int) -> str:
     attempts = class_attempts(roster)
     starting = starting_seats(roster, attempts)
+    attempts = [attempt for attempt in attempts if not _is_secret(attempt)]
     parts = []
     if attempts or not starting:
         parts.append(render_table([seat.name for seat in roster.seats], attempts, language, width))
@@ -42,15 +47,21 @@ def render_board(roster: ClassRoster, language: str, width: int) -> str:
     return "\n\n".join(parts)
 
 
+def _is_secret(attempt: TraineeAttempt) -> bool:
+    """Return whether this is a running game day whose team may not have noticed the fault."""
+    return attempt.challenge == scores.GAME_DAY and attempt.state == "working" and not attempt.hints
+
+
 def render_table(seats: Sequence[str], attempts: Sequence[TraineeAttempt], language: str, width: int) -> str:
     """Render the scoreboard. Challenges that do not fit into `width` columns continue in another table below."""
     if not attempts:
         return translated(message("nobody has started a challenge yet"), language)
     row_labels = ["", *seats, *(translated(each, language) for each in (message("solved by"), message("median time")))]
     tables = [[row_labels]]  # each table is a list of columns, the first of which has the row labels
+    numbers = {name: f"#{challenge.order}" for name, challenge in curriculum.ordered_challenges().items()}
     for challenge in dict.fromkeys(each.challenge for each in attempts):
         cells = _challenge_cells(seats, [each for each in attempts if each.challenge == challenge])
-        column = [challenge, *(translated(cell, language) for cell in cells)]
+        column = [numbers.get(challenge, challenge), *(translated(cell, language) for cell in cells)]
         is_too_wide = any(display_width(line) > width for line in _table_lines([*tables[-1], column]))
         if is_too_wide and len(tables[-1]) > 1:  # a table has at least one challenge, however wide
             tables.append([row_labels])

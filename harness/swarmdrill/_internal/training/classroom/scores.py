@@ -23,7 +23,8 @@ from swarmdrill._internal.training.challenge_state import ChallengeState, has_ch
 
 # A game day (a timed repair exercise) ends "repaired", or "stopped" by its clock, by Ctrl-C or by a lab failure.
 GameDayEnd = Literal["repaired", "stopped"]
-ScoreEvent = Literal["started", "hint", "shown", "solved", GameDayEnd]  # shown: `challenge solve` did the work
+# started: the lab is ready, or a game day's fault has struck. shown: `challenge solve` did the work.
+ScoreEvent = Literal["started", "hint", "explained", "shown", "solved", GameDayEnd]
 GAME_DAY = "gameday"
 PERSONAL_JOURNAL = "challenges.jsonl"  # in the state directory
 
@@ -42,11 +43,11 @@ class ScoreEntry:
 class TraineeAttempt:
     seat: str
     challenge: str
-    started: float  # when the lab was ready, in seconds since the epoch
+    started: float  # when the lab was ready or a game day's fault struck, in seconds since the epoch
     # `shown`: `challenge solve` did the work. `left`: abandoned unsolved, or a game day that was stopped.
     state: Literal["working", "solved", "shown", "left"]
     seconds: float | None  # until the first successful `check`, until `solve`, or until now; None if `left`
-    hints: int  # the number of hints shown in that time
+    hints: int  # the number of hints shown in that time; `challenge explain` counts as all of them
 
 
 _ADAPTER = TypeAdapter(ScoreEntry)
@@ -58,12 +59,12 @@ def _journal_file(seat: str) -> Path:
     return locations.state_directory() / PERSONAL_JOURNAL
 
 
-def record_score(lab: Lab, state: ChallengeState, event: ScoreEvent) -> None:
-    """Append an event to the journal of the lab's trainee. Does nothing if their class has ended."""
+def record_score(lab: Lab, state: ChallengeState, event: ScoreEvent, at: float | None = None) -> None:
+    """Append an event to the journal of the lab's trainee, by default as of now. Does nothing after their class."""
     file = _journal_file(lab.directory.name)  # a trainee's lab is named after their seat
     if file.parent.is_dir():  # the directory is gone once the class has ended
         challenge = GAME_DAY if state.hidden else Path(state.name).name  # a game day's fault is secret
-        entry = ScoreEntry(challenge, attempt=state.at, what=event, at=time.time())
+        entry = ScoreEntry(challenge, attempt=state.at, what=event, at=time.time() if at is None else at)
         with file.open("ab", buffering=0) as journal:
             journal.write(_ADAPTER.dump_json(entry) + b"\n")
 
@@ -109,7 +110,7 @@ def group_attempts(seat: str, entries: Sequence[ScoreEntry], now: float | None) 
 def _summarize_attempt(seat: str, journal: Sequence[ScoreEntry], now: float | None) -> TraineeAttempt:
     first = journal[0]
     hints = 0
-    # A game day logs no "started" entry, so it is timed from the start of its clock.
+    # A game day that ends before its fault has no "started" entry.
     started = first.at if first.what == "started" else first.attempt
     for entry in journal:
         if entry.what == "solved" or entry.what == "shown":
@@ -118,6 +119,8 @@ def _summarize_attempt(seat: str, journal: Sequence[ScoreEntry], now: float | No
             now = None  # the attempt is no longer in progress
         if entry.what == "hint":
             hints = min(hints + 1, HINT_COUNT)
+        if entry.what == "explained":
+            hints = HINT_COUNT
     if now is None:
         return TraineeAttempt(seat, first.challenge, started, "left", seconds=None, hints=hints)
     return TraineeAttempt(seat, first.challenge, started, "working", now - started, hints)
