@@ -150,7 +150,9 @@ swarmdrill certify:
         swarmdrill "$_command" --reports-dir=reports "${_arguments[@]}" || _status=$?
         if [[ $_command == certify && -z ${CI_MERGE_REQUEST_PROJECT_ID:-} ]]; then
           openssl pkey -in "$_private/key" -pubout -out "$_private/public" || exit $((_status ? _status : 3))
-          swarmdrill certificates --key="$_private/public" --reports-dir=reports || _status=$((_status ? _status : 1))
+          # Only the chain counts here. The exit code would also reflect other drills in the cache, such as a renamed one.
+          swarmdrill certificates --key="$_private/public" --reports-dir=reports --metrics="$_private/chain.prom" || true
+          grep -qs '^swarmdrill_certificate_problems.* 0\.0$' "$_private/chain.prom" || _status=$((_status ? _status : 1))
         fi
         exit "$_status"
       )

@@ -311,7 +311,7 @@ def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch:
     finished_jobs = batch.read(Path("reports")).ended
     status_by_job = {name: job.status for name, job in finished_jobs.items()}
     assert status_by_job == {"blog": ExitStatus.GOOD, "shop": ExitStatus.FAILED}
-    assert main(["certificates"]) == ExitStatus.GOOD  # both certificates themselves say "restores"
+    assert main(["certificates"]) == ExitStatus.FAILED  # the run failed, although both certificates say "restores"
 
 
 def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Capture) -> None:

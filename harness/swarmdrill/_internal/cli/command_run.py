@@ -1,7 +1,9 @@
 """Start and finish `certify`, `upgrade` and `verify`: clear the old result; sign, print and publish the new one."""
 
 import argparse
-from collections.abc import Callable
+import signal
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -9,6 +11,7 @@ from typing import TYPE_CHECKING
 from swarmdrill._internal.base.errors import ExitStatus, SwarmdrillError
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import command_result
+from swarmdrill._internal.reports import directory_lock
 
 if TYPE_CHECKING:  # the import would slow down the commands that sign nothing
     from swarmdrill._internal.reports.signed_results import Documents, ResultFiles
@@ -50,16 +53,19 @@ def run_command(
     settings: Settings,
     *,
     replaces: "ResultFiles | None" = None,
+    runs_lab: bool = False,
     prepare: Callable[[], None] = lambda: None,
 ) -> ExitStatus:
     """Do a command's work, and deliver its result. An error goes to the job summary, and is raised again.
 
     The previous result in `replaces` is removed first, so that a failed run cannot leave it behind, and `work` gets its
-    SHA-256. `prepare` is called even before that.
+    SHA-256. `prepare` is called even before that. With `replaces` or `runs_lab`, the command holds the reports
+    directory, and raises UsageProblem if another run does.
     """
-    with command_result.publishing_errors():
+    with _interrupting_on_sigterm(), command_result.publishing_errors():
         prepare()
-        with command_result.printing_only_the_result(arguments, settings):
+        lock = directory_lock.hold(settings.reports_dir) if replaces or runs_lab else nullcontext()
+        with command_result.printing_only_the_result(arguments, settings), lock:
             previous_digest = replaces.remove(settings.reports_dir) if replaces else ""
             ending = work(previous_digest)
             if isinstance(ending, Conclusion):
@@ -70,6 +76,16 @@ def run_command(
                 print(ending.json_text)
             raise ending.error
         return ending
+
+
+@contextmanager
+def _interrupting_on_sigterm() -> Iterator[None]:
+    """Treat SIGTERM like Ctrl-C, so that a cancelled job cleans up and records its end, even before it has a lab."""
+    previous_handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, previous_handler)
 
 
 def _deliver(conclusion: Conclusion, settings: Settings) -> ExitStatus:

@@ -17,9 +17,8 @@ from swarmdrill._internal.cli import batches, command_result
 from swarmdrill._internal.cli.pytest_isolation import hiding_pytest_variables, options_blocking_other_plugins
 from swarmdrill._internal.cli.scenarios.arguments import job_arguments
 from swarmdrill._internal.cli.scenarios.scenarios import ExitStatusPlugin
-from swarmdrill._internal.judge import recording
 from swarmdrill._internal.pipeline.job import JOB_PLUGIN_NAME, Job
-from swarmdrill._internal.reports import owned_files
+from swarmdrill._internal.reports import evidence
 
 JOB_SCENARIOS_DIRECTORY = locations.INTERNAL_DIRECTORY / "pytestplugin" / "jobs"
 _LOAD_JOB_PLUGIN = "-pswarmdrill._internal.pytestplugin.jobs.channel"
@@ -49,10 +48,10 @@ def run_job(
 ) -> ExitStatus:
     """Run a scenario for the job's request, fill in the job's results and errors, and return the exit status.
 
-    `workers` is xdist's `-n`. The last run's observations file is removed first; raises UsageProblem if swarmdrill did
-    not write that file.
+    `workers` is xdist's `-n`. Observations that no signed result needs are removed first; raises UsageProblem if
+    swarmdrill did not write their file.
     """
-    owned_files.remove_documents(settings.reports_dir, [recording.OBSERVATIONS_FILE])
+    evidence.remove_unreferenced(settings.reports_dir)
     verbosity = ("-v",) if arguments.verbose else _QUIET_OPTIONS
     command_line = batches.command_line_option(arguments)
     argv = [_LOAD_JOB_PLUGIN, *options_blocking_other_plugins(), f"-n{workers}", *verbosity, command_line]

@@ -23,6 +23,8 @@ from swarmdrill._internal.judge.services import compare_service, stable_tasks
 from swarmdrill._internal.judge.takeover import find_retired_workers
 
 OBSERVATIONS_FILE = "observations.json"
+# A run takes the first free name, because the signed results of three other commands may still need theirs.
+OBSERVATION_FILE_NAMES = (OBSERVATIONS_FILE, *(f"observations-{number}.json" for number in (2, 3, 4)))
 _HMAC_KEY = secrets.token_bytes()  # never saved, so that a digest cannot be tested against guesses
 # Fields that are saved only as digests. A report shows just the values that differ, but a recording would hold all.
 _PRIVATE_WHEN_SAVED = ("Args", "Command", "Test", "Labels", "Options", "JoinTokens", "UnlockKey", "problems")
@@ -176,8 +178,16 @@ def write_recordings(directory: Path, serialized: Iterable[str]) -> str:
     """Write the results of `Recording.dump` as a JSON array, and return the file's SHA-256 for a signed document."""
     directory.mkdir(parents=True, exist_ok=True)
     content = ("[" + ",\n".join(filter(None, serialized)) + "]\n").encode()
-    (directory / OBSERVATIONS_FILE).write_bytes(content)
+    existing = list_observation_files(directory)
+    if not any(path.read_bytes() == content for path in existing):
+        name = next(name for name in OBSERVATION_FILE_NAMES if directory / name not in existing)
+        (directory / name).write_bytes(content)
     return hashlib.sha256(content).hexdigest()
+
+
+def list_observation_files(directory: Path) -> list[Path]:
+    paths = (directory / name for name in OBSERVATION_FILE_NAMES)
+    return [path for path in paths if path.exists() or path.is_symlink()]
 
 
 def read_recordings(content: bytes) -> list[Recording]:

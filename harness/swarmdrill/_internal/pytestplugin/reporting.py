@@ -41,7 +41,7 @@ from swarmdrill._internal.pytestplugin.run_file import RunFile
 from swarmdrill._internal.pytestplugin.session import is_xdist_controller, worker_id, worker_input_of
 from swarmdrill._internal.pytestplugin.xdist.hooks import collected_name, selected_labels
 from swarmdrill._internal.pytestplugin.xdist.whole_lines import WholeLines
-from swarmdrill._internal.reports import owned_files, summary
+from swarmdrill._internal.reports import directory_lock, owned_files, summary
 from swarmdrill._internal.reports.allure import conclusions as allure_conclusions, page as allure_page, session
 from swarmdrill._internal.reports.allure.interrupted import write_placeholder_result
 from swarmdrill._internal.reports.allure.late_listener import ALLURE_LISTENER_NAME, enable_allure
@@ -85,6 +85,9 @@ class Reporting:
         # Allure's results directory, to be emptied and marked here; None if the user or the controller has chosen one.
         self._own_results_dir = None if config.option.allure_report_dir else results_dir(settings)
         if not self._worker_id:
+            lock = ExitStack()
+            lock.enter_context(directory_lock.hold(settings.reports_dir))
+            config.add_cleanup(lock.close)
             owned_files.require_no_foreign_files(settings.reports_dir, self._own_results_dir)
         if self._own_results_dir is not None:
             config.option.allure_report_dir = str(self._own_results_dir)

@@ -18,6 +18,9 @@ from swarmdrill._internal.reports import owned_files
 
 ATTEMPT_FILE = "swarmdrill-attempt.json"
 MERGE_COMMAND = "merge"
+# A second record, which other commands leave alone, so that they cannot hide a drill that ended without a certificate.
+_DRILL_ATTEMPT_FILE = "swarmdrill-last-drill.json"
+_DRILL_COMMANDS = ("certify", MERGE_COMMAND)
 
 
 @dataclass(frozen=True, config=IGNORE_UNKNOWN_FIELDS)
@@ -58,15 +61,28 @@ def read_last_attempt(reports: Path) -> CommandAttempt | None:
     """Return the last recorded command, or None if there is none or a run was stored after it ended."""
     if not (reports / ATTEMPT_FILE).is_file():
         return None
-    try:
-        attempt = _ADAPTER.validate_json((reports / ATTEMPT_FILE).read_bytes())
-    except ValidationError:
-        # Treat a damaged record as an unfinished command that began after every stored run, so that none counts.
-        return CommandAttempt(command="", began=math.inf, earlier=stored_run_ids(reports))
+    attempt = _read(reports / ATTEMPT_FILE)
     if attempt.status is None:  # the command has not ended
         return attempt
     later_runs = set(stored_run_ids(reports)) - {*attempt.earlier, *attempt.runs}
     return None if later_runs else attempt
+
+
+def read_last_drill_attempt(reports: Path) -> CommandAttempt | None:
+    """Return the last recorded `certify` or `merge`, whatever other commands have run since."""
+    for path in (reports / _DRILL_ATTEMPT_FILE, reports / ATTEMPT_FILE):  # earlier versions wrote only the second
+        if path.is_file() and (attempt := _read(path)).command in _DRILL_COMMANDS:
+            return attempt
+    return None
+
+
+def _read(path: Path) -> CommandAttempt:
+    try:
+        return _ADAPTER.validate_json(path.read_bytes())
+    except ValidationError:
+        # Treat a damaged record as an unfinished command that began after every stored run, so that none counts.
+        command = "certify" if path.name == _DRILL_ATTEMPT_FILE else ""
+        return CommandAttempt(command, began=math.inf, earlier=stored_run_ids(path.parent))
 
 
 def remove_junit(reports: Path) -> None:
@@ -78,5 +94,9 @@ def remove_junit(reports: Path) -> None:
 def _write(attempt: CommandAttempt, reports: Path) -> None:
     # Not atomic on purpose: a full disk must leave a damaged record, so that no earlier run counts as the result.
     with suppress(OSError):
-        if (reports / "results").is_dir():
-            (reports / ATTEMPT_FILE).write_bytes(_ADAPTER.dump_json(attempt, indent=1) + b"\n")
+        content = _ADAPTER.dump_json(attempt, indent=1) + b"\n"
+        has_runs = (reports / "results").is_dir()
+        if has_runs:
+            (reports / ATTEMPT_FILE).write_bytes(content)
+        if attempt.command in _DRILL_COMMANDS and (has_runs or (reports / "certificates").is_dir()):
+            (reports / _DRILL_ATTEMPT_FILE).write_bytes(content)

@@ -36,9 +36,9 @@ _JUNIT_SIGNATURE = re.compile(rf'<testsuite name="{JUNIT_SUITE_NAME}(?P<shard> \
 _CLAIMS_TITLE = message("Docker Swarm backups: which advice holds?")
 _HISTORY_SIGNATURE = re.compile(r'\A{\s*"schema": \d+,\s*"stored": \d+,\s*"runs": ')
 _CLAIMS_SIGNATURE = re.compile(r'\A{\s*"schema": \d+,\s*"columns": ')
+_OBSERVATIONS_SIGNATURE = re.compile(r'\A\[({"checkpoints": |]$)')
 # The signatures of certificates and upgrade reports by file suffix, longest suffix first.
 _DOCUMENT_SIGNATURES = {
-    "observations.json": re.compile(r'\A\[({"checkpoints": |]$)'),
     ".dsse.json": re.compile(r'\A{"payload":"[^"]+","payloadType":"application/vnd\.in-toto\+json"'),
     ".json": re.compile(r'\A{\s*"format": "(urn:swarmdrill:|swarmdrill\.)'),
     ".html": re.compile('<meta name="generator" content="swarmdrill">'),
@@ -92,13 +92,19 @@ def remove_documents(reports: Path, names: Iterable[str], option: str = "--repor
     paths = [reports / name for name in names]
     existing = [path for path in paths if path.exists() or path.is_symlink()]
     for path in existing:
-        signature = next(signature for suffix, signature in _DOCUMENT_SIGNATURES.items() if path.name.endswith(suffix))
+        signature = _document_signature(path.name)
         content = path.read_text(encoding="utf-8", errors="replace") if path.is_file() else None
         is_own = content is not None and (content == "" or signature.search(content))  # a kill can leave it empty
         if path.is_symlink() or not is_own:
             raise _foreign_file_error(path, option, reports)
     for path in existing:
         path.unlink()
+
+
+def _document_signature(name: str) -> re.Pattern[str]:
+    if name.startswith("observations"):
+        return _OBSERVATIONS_SIGNATURE
+    return next(signature for suffix, signature in _DOCUMENT_SIGNATURES.items() if name.endswith(suffix))
 
 
 def _require_signature(path: Path, signature: re.Pattern[str], option: str, directory: Path) -> None:

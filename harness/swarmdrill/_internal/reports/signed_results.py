@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from swarmdrill._internal.reports import owned_files, signature
+from swarmdrill._internal.reports import evidence, owned_files, signature
+from swarmdrill._internal.reports.shards.batch import JOBS_DIR
 
 SIGNATURE_SUFFIX = ".dsse.json"
 HISTORY_DIRECTORY = "certificates"
@@ -26,13 +27,15 @@ class ResultFiles:
         return self.json_file.removesuffix(".json") + SIGNATURE_SUFFIX
 
     def remove(self, directory: Path) -> str:
-        """Remove the previous result, and return the SHA-256 of its JSON file; empty if there was none.
+        """Remove the previous result with its evidence, and those of a batch. Return its JSON's SHA-256, if any.
 
         Raises UsageProblem if a file with one of the names was not written by swarmdrill.
         """
         json_path = directory / self.json_file
         previous = json_path.read_bytes() if json_path.is_file() else b""
-        owned_files.remove_documents(directory, (self.json_file, self.envelope_file, *self.other_files))
+        for reports in (directory, *(directory / JOBS_DIR).glob("*/")):
+            owned_files.remove_documents(reports, (self.json_file, self.envelope_file, *self.other_files))
+            evidence.remove_unreferenced(reports)
         return hashlib.sha256(previous).hexdigest() if previous else ""
 
 
@@ -43,6 +46,7 @@ class Documents:
     files: ResultFiles
     contents: Mapping[str, bytes]
     archived_at: datetime | None = None
+    links_to_transcripts: bool = False  # and to the Allure report, so they must outlast the next run
 
     def write_signed(self, directory: Path, key: Path) -> None:
         """Write the files, and one signature that covers them all."""
@@ -50,6 +54,8 @@ class Documents:
         private_key = signature.read_private_key(key)
         envelope = signature.sign_envelope(json.loads(json_content), self.contents, private_key, self.files.predicate)
         directory.mkdir(parents=True, exist_ok=True)
+        if self.links_to_transcripts:
+            evidence.copy_for_certificate(directory)
         for name, content in self.contents.items():
             (directory / name).write_bytes(content)
         (directory / self.files.envelope_file).write_bytes(envelope)

@@ -233,10 +233,10 @@ def test_certificate_with_a_forged_verdict_fails_the_signature_check(capsys: pyt
 
 def test_certificates_are_written_as_metrics() -> None:
     sign_and_write(certificate(days_old=2), certificate(days_old=1, verdict=DrillVerdict.DOES_NOT))
-    assert main(["certificates", "--metrics=drill.prom", KEY_OPTION]) == ExitStatus.GOOD
+    assert main(["certificates", "--metrics=drill.prom", KEY_OPTION]) == ExitStatus.FAILED
     text = Path("drill.prom").read_text(encoding="utf-8")
     # The gauge shows the newest certificate, which failed. The last success is the one from two days ago.
-    assert 'swarmdrill_certificate_restores{disaster="stack-removed",drill="tar"} 0.0' in text
+    assert 'swarmdrill_certificate_restores{disaster="stack-removed",drill="tar",file="drill.prom"} 0.0' in text
     (last_success_line,) = (
         line for line in text.splitlines() if line.startswith("swarmdrill_certificate_last_success_")
     )
@@ -247,8 +247,8 @@ def test_skipped_disaster_keeps_its_earlier_failure_in_the_metrics() -> None:
     sign_and_write(certificate(days_old=2, verdict=DrillVerdict.DOES_NOT), partial_pass(days_old=1))
     main(["certificates", "--metrics=drill.prom", KEY_OPTION])
     text = Path("drill.prom").read_text(encoding="utf-8")
-    assert 'restores{disaster="stack-removed",drill="tar"} 1.0' in text
-    assert 'restores{disaster="all-managers-lost",drill="tar"} 0.0' in text
+    assert 'restores{disaster="stack-removed",drill="tar",file="drill.prom"} 1.0' in text
+    assert 'restores{disaster="all-managers-lost",drill="tar",file="drill.prom"} 0.0' in text
 
 
 def test_page_escapes_text_from_docker() -> None:

@@ -116,7 +116,7 @@ def test_gap_fails_but_pruning_does_not(
         assert main([*CHECK_COMMAND, *options]) == (ExitStatus.FAILED if is_gap else ExitStatus.GOOD)
         assert (GAP_MESSAGE in capsys.readouterr().out) is is_gap
     problem_count = 1.0 if is_gap else 0.0
-    assert f"swarmdrill_certificate_problems {problem_count}" in read_metrics()
+    assert f'swarmdrill_certificate_problems{{file="drill.prom"}} {problem_count}' in read_metrics()
 
 
 @pytest.mark.parametrize("key", ["ops.key", "other.key"])
@@ -153,7 +153,9 @@ def test_tampered_newest_certificate_is_detected(problem: str, capsys: pytest.Ca
 def test_concurrent_runs_are_not_reported_as_a_gap() -> None:
     """Two runs that overlap both name the same predecessor."""
     first, second = write_history("ops", "ops")
-    concurrent = CERTIFICATE_ADAPTER.validate_json(second.json_file.read_bytes())
+    concurrent = replace(
+        CERTIFICATE_ADAPTER.validate_json(second.json_file.read_bytes()), verdict=DrillVerdict.RESTORES
+    )
     files.render(replace(concurrent, issued=concurrent.issued + timedelta(minutes=1)), REPORTS).write_signed(
         REPORTS, Path("ops.key")
     )
@@ -170,10 +172,11 @@ def test_metrics_have_the_latest_verdict_as_a_label(verdict: DrillVerdict) -> No
     certify(verdict)
     main(CHECK_COMMAND)
     active_verdicts = [line for line in read_metrics().splitlines() if "verdict=" in line and line.endswith(" 1.0")]
+    labels = f'drill="tar",file="drill.prom",verdict="{verdict}"'
     assert active_verdicts == [
-        f'swarmdrill_certificate_verdict{{drill="tar",verdict="{verdict}"}} 1.0',
+        f"swarmdrill_certificate_verdict{{{labels}}} 1.0",
         *(
-            f'swarmdrill_certificate_disaster_verdict{{disaster="{disaster}",drill="tar",verdict="{verdict}"}} 1.0'
+            f'swarmdrill_certificate_disaster_verdict{{disaster="{disaster}",{labels}}} 1.0'
             for disaster in ("stack-removed", "swarm-left")  # the disasters that `write_drill` lists
         ),
     ]

@@ -141,7 +141,8 @@ def test_rejected_or_interrupted_command_leaves_no_old_verdict(
     # A command that gets as far as starting a job is interrupted there.
     monkeypatch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
     assert main(argv) in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED)
-    patterns = ("jobs/*/*", "junit/*", "html/*", "allure-results/*-result.json")
+    assert any(Path("reports").glob("jobs/*/*")) is (argv[0] == "upgrade")  # certificates are not its results
+    patterns = ("junit/*", "html/*", "allure-results/*-result.json")
     remaining_files = [path.name for pattern in patterns for path in Path("reports").glob(pattern)]
     assert remaining_files == ["mine.xml"]
 
@@ -305,7 +306,7 @@ def test_a_damaged_shard_is_reported_and_hides_no_failure(
 
 
 @pytest.mark.parametrize(
-    ("verdict", "merged_shards", "warning"),
+    ("verdict", "merged_shards", "problem"),
     [
         (DrillVerdict.DOES_NOT, "1 2", "shop: the latest certificate is does-not-restore"),
         (DrillVerdict.RESTORES, "1", "the latest `swarmdrill merge` exited 3"),
@@ -313,15 +314,13 @@ def test_a_damaged_shard_is_reported_and_hides_no_failure(
     ids=["failed drill", "missing shard"],
 )
 def test_certificates_reports_a_failed_merge(
-    verdict: DrillVerdict, merged_shards: str, warning: str, verdicts: Verdicts, capsys: Capture
+    verdict: DrillVerdict, merged_shards: str, problem: str, verdicts: Verdicts, capsys: Capture
 ) -> None:
-    """A recent pass satisfies `--max-age`, so a later failure is only a warning, unless `--require-latest` is set."""
-    check_age_and_latest = [*CHECK_CERTIFICATE_AGE, "--require-latest"]
+    """A recent pass satisfies `--max-age`, but does not hide a later failure."""
     run_and_merge_passing_shards()
-    assert main(check_age_and_latest) == ExitStatus.GOOD
+    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.GOOD
     verdicts["shop"] = verdict
     run_shard(1)
     assert main(["merge", *merged_shards.split()]) != ExitStatus.GOOD
-    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.GOOD
-    assert f"warning: {warning}" in capsys.readouterr().err
-    assert main(check_age_and_latest) == ExitStatus.FAILED
+    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.FAILED
+    assert f"✗ {problem}" in capsys.readouterr().out

@@ -88,7 +88,7 @@ def test_result_and_metrics_describe_the_restore_without_the_password(lab, capsy
     assert out == Path("reports/verification.json").read_text()
     assert json.loads(out)["nodes"] == {"manager1": "prod-a 192.0.2.11"}
     assert "real-4111" not in out + err + repr(lab.request)
-    assert "swarmdrill_verify_restore_duration_seconds 12.0" in Path("metrics.prom").read_text()
+    assert 'swarmdrill_verify_restore_duration_seconds{file="metrics.prom"} 12.0' in Path("metrics.prom").read_text()
 
 
 @pytest.mark.usefixtures("lab")
@@ -133,7 +133,7 @@ def test_only_a_good_backup_has_a_time_at_which_every_check_passed(lab, capsys, 
     printed = capsys.readouterr().out
     assert "the restore steps took 12 s" in printed
     assert ("every check passed after 17 s" in printed) == is_good
-    assert ("recovery_duration_seconds 17.0" in Path("metrics.prom").read_text()) == is_good
+    assert ('recovery_duration_seconds{file="metrics.prom"} 17.0' in Path("metrics.prom").read_text()) == is_good
 
 
 @pytest.mark.parametrize(

@@ -83,10 +83,14 @@ def fake_lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SetLabResult:
 
 
 def metric_values(file: Path, name: str) -> dict[tuple[str, ...], float]:
-    """Return the values of the metric `swarmdrill_verify_<name>`, keyed by their label values."""
+    """Return the values of the metric `swarmdrill_verify_<name>`, keyed by their labels besides `file`."""
     families = text_string_to_metric_families(file.read_text(encoding="utf-8"))
     matching = (each for family in families for each in family.samples if each.name == f"swarmdrill_verify_{name}")
-    return {tuple(each.labels.values()): each.value for each in matching}
+    values = {}
+    for sample in matching:
+        assert sample.labels.pop("file") == file.name
+        values[tuple(sample.labels.values())] = sample.value
+    return values
 
 
 def active_verdicts(file: Path) -> list[str]:

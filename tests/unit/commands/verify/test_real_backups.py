@@ -127,7 +127,7 @@ class TestManagersCopiedInTurn:
         arguments = [LOCKED / "manager3.tar.gz", KEY]
         both(arguments, 1, "autolock prevents forcing a new cluster", now=THAT_DAY)
         run("verify", "--offline", "--metrics=m.prom", *arguments, now=THAT_DAY)
-        assert 'verdict{verdict="failed"} 1.0' in Path("m.prom").read_text()
+        assert 'verdict{file="m.prom",verdict="failed"} 1.0' in Path("m.prom").read_text()
 
     def test_logs_that_contradict_each_other_fail(self, both):
         for node, services in (("n1", ["one"]), ("n2", ["two", "more"])):

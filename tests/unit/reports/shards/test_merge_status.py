@@ -56,7 +56,7 @@ def run_fake_drill(name: str, status: str = "passed", exit_status: int = PASSED,
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("swarmdrill._internal.cli.scenarios.scenarios.run", session)
-        assert main(["drill", f"--reports-dir={name}"]) == exit_status
+        assert main(["scenarios", f"--reports-dir={name}"]) == exit_status
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_previous_run_does_not_count_for_a_command_that_failed_early(bad_option:
     run_fake_drill("a")
     run_fake_drill("b")
     with suppress(SystemExit):
-        main(["drill", "--reports-dir", "a", "--shard=1/2", bad_option])
+        main(["scenarios", "--reports-dir", "a", "--shard=1/2", bad_option])
     assert main(["merge", "a", "b"]) == NO_VERDICT
     assert not Path("a", JUNIT).exists()
 
@@ -96,7 +96,7 @@ def test_previous_run_does_not_count_for_a_command_that_failed_early(bad_option:
 def test_results_stay_valid_after_drill_help() -> None:
     run_fake_drill("a")
     with pytest.raises(SystemExit):
-        main(["drill", "--reports-dir=a", "--shard=1/2", "--help"])
+        main(["scenarios", "--reports-dir=a", "--shard=1/2", "--help"])
     assert main(["merge", "a"]) == PASSED
 
 
@@ -173,7 +173,7 @@ def test_failure_saved_by_a_killed_drill_counts_until_a_new_drill_reuses_the_rep
     assert main(["merge", "a", "--reports-dir=alone"]) == FAILED
     assert main(["merge", "alone", "b"]) == FAILED
     # Even a drill that is refused replaces the killed one, and leaves the shard without a verdict.
-    assert main(["drill", "--reports-dir=a", "--managers=x"]) == REFUSED
+    assert main(["scenarios", "--reports-dir=a", "--managers=x"]) == REFUSED
     assert main(["merge", "a", "b"]) == NO_VERDICT
     run_fake_drill("a")
     assert main(["merge", "a", "b"]) == PASSED
@@ -199,7 +199,7 @@ def test_failure_before_a_kill_appears_in_terminal_github_summary_and_export(
 ) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "page.md")
     run_fake_drill("a")
-    attempts.record_start("drill", Path("a"))  # a second drill starts, saves a failure and is killed
+    attempts.record_start("scenarios", Path("a"))  # a second drill starts, saves a failure and is killed
     write_checkpoint("a", "failed", minutes_ago=0)
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == FAILED

@@ -42,7 +42,7 @@ def _transcripts(certificate: Certificate, directory: Path) -> list[Path]:
     has_failed_faults = certificate.faults and certificate.faults.verdict is not DrillVerdict.RESTORES
     if has_failed_faults or not all(file_names):
         return sorted(path for path in owned_files.list_streams(directory) if path.suffix == ".txt")
-    return [directory / name for name in dict.fromkeys(file_names)]
+    return [directory / Path(name).name for name in dict.fromkeys(file_names)]  # the originals, not the copies
 
 
 def substitution_lines(substitutions: Sequence[str]) -> list[Message]:

@@ -15,7 +15,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.option_types import add_option, add_path
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.judge import recording
-from swarmdrill._internal.reports import signature, signing_keys
+from swarmdrill._internal.reports import evidence, signature, signing_keys
 from swarmdrill._internal.reports.signed_results import SIGNATURE_SUFFIX
 
 
@@ -55,12 +55,11 @@ def _describe(envelope: Path, statement: signature.Statement, verified_names: Se
         yield message("  these files match the signature: {beside:,}", beside=verified_names)
     name, verdict, issued = certificate["name"], certificate["verdict"], certificate["issued"]
     yield message("  {name}: {verdict}, drilled {issued}", name=name, verdict=verdict, issued=issued)
-    observations_file = envelope.with_name(recording.OBSERVATIONS_FILE)
-    if certificate.get("observations") and observations_file.is_file():
-        if hashlib.sha256(observations_file.read_bytes()).hexdigest() == certificate["observations"]:
-            yield message("  {file} is from this run", file=observations_file.name)
-        else:
-            yield message("  {file} is from another run, or was changed", file=observations_file.name)
+    if digest := certificate.get("observations"):
+        if observations := evidence.find_observations(envelope.parent, digest):
+            yield message("  {file} is from this run", file=observations.name)
+        elif envelope.with_name(recording.OBSERVATIONS_FILE).is_file():
+            yield message("  {file} is from another run, or was changed", file=recording.OBSERVATIONS_FILE)
     if certificate.get("previous"):
         yield message("  SHA-256 of the previous certificate: {previous}", previous=certificate["previous"])
 

@@ -13,7 +13,7 @@ from swarmdrill._internal.cli.certify.removed_disasters import fail_jobs_with_re
 from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.option_types import add_path
 from swarmdrill._internal.cli.printing import print_to_stderr
-from swarmdrill._internal.reports import attempts, markdown, summary
+from swarmdrill._internal.reports import attempts, directory_lock, markdown, summary
 from swarmdrill._internal.reports.allure import page as allure_page
 from swarmdrill._internal.reports.shards import batch, merged_batch, merged_files, merging
 
@@ -29,8 +29,14 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Check that the shards belong to one run, merge them into the reports directory, and print the result."""
     job_directories = (settings.reports_dir / batch.JOBS_DIR).glob("*/")
     merged_files.require_separate_target(arguments.parts, settings.reports_dir, *job_directories)
+    with directory_lock.hold(settings.reports_dir):
+        return _merge(arguments, settings)
+
+
+def _merge(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     # Remove the previous merge's verdicts first, so that a rejected merge cannot leave them behind.
     batch.remove_last_batch(settings.reports_dir)
+    merged_batch.remove_last_merge(settings.reports_dir)
     attempt = attempts.record_start(attempts.MERGE_COMMAND, settings.reports_dir)
     max_age = parse_max_age(arguments.max_age, "26h, 7d or 2w")
     if any(map(merged_batch.is_batch_shard, arguments.parts)):

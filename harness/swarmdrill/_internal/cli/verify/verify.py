@@ -92,7 +92,13 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return verify_drill.run(arguments, settings)
     now = datetime.now(UTC)
     prepare = partial(_prepare, arguments, now)
-    return run_command(lambda _: _conclude(arguments, settings, now), arguments, settings, prepare=prepare)
+    return run_command(
+        lambda _: _conclude(arguments, settings, now),
+        arguments,
+        settings,
+        runs_lab=not arguments.offline,
+        prepare=prepare,
+    )
 
 
 def _prepare(arguments: argparse.Namespace, now: datetime) -> None:

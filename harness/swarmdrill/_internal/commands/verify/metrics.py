@@ -1,51 +1,38 @@
-"""Export the result of `verify` as metrics for the textfile collector of Prometheus's node exporter."""
+"""Export the result of `verify` as metrics. Times are timestamps, because an age would go stale in the file."""
 
 from datetime import datetime
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from prometheus_client import CollectorRegistry, Gauge, write_to_textfile
-
-from swarmdrill._internal.commands.verify.drill.report import DrillVerification
 from swarmdrill._internal.commands.verify.report import BackupVerdict, Verification
+from swarmdrill._internal.reports.metrics_file import MetricsFile
 
-_PREFIX = "swarmdrill_verify"
+if TYPE_CHECKING:  # the import loads the lab
+    from swarmdrill._internal.commands.verify.drill.report import DrillVerification
+
+_BACKUP_TIME = ("backup_timestamp_seconds", "The time from which the age of a backup is counted")
+_CERTIFICATE_END = ("certificate_end_timestamp_seconds", "When the certificate in a backup expires")
 
 
-class _RunMetrics:
-    """The metrics that every run has. Times are exported as timestamps, because an age would go stale in the file."""
-
-    def __init__(self, began: datetime, verdict: BackupVerdict, *, offline: bool) -> None:
-        self.registry = CollectorRegistry()
-        self.add_gauge("last_run_timestamp_seconds", "Time of the last verification").set(began.timestamp())
-        self.add_gauge("offline", "1 if only the files were checked, without a restore").set(offline)
-        verdicts = self.add_gauge("verdict", "1 for the verdict of the last run, 0 for the others", "verdict")
-        for each in BackupVerdict:
-            verdicts.labels(each.value).set(each is verdict)
-        self.backup_time = self.add_gauge(
-            "backup_timestamp_seconds", "The time from which the age of a backup is counted", "backup", "node"
-        )
-
-    def add_gauge(self, name: str, description: str, *labels: str) -> Gauge:
-        return Gauge(f"{_PREFIX}_{name}", description, labels, registry=self.registry)
+def write_unknown(began: datetime, file: Path, *, offline: bool) -> None:
+    """Write the metrics of a run that has no verdict yet."""
+    _describe_run(file, began, BackupVerdict.UNKNOWN, offline=offline).write()
 
 
 def write(result: Verification, file: Path) -> None:
-    metrics = _RunMetrics(result.looked, result.verdict, offline=result.offline)  # `looked` is the run's time
-    certificate_expiry = metrics.add_gauge(
-        "certificate_end_timestamp_seconds", "When the certificate in a backup expires", "backup", "node"
-    )
+    metrics = _describe_run(file, result.looked, result.verdict, offline=result.offline)  # `looked` is the run's time
     for backup in result.backups:
         state_time = backup.current_until or backup.written  # the time that `--max-age` judges
-        metrics.backup_time.labels(backup.backup, backup.node).set(state_time.timestamp())
+        metrics.set(*_BACKUP_TIME, state_time.timestamp(), backup=backup.backup, node=backup.node)
         if backup.certificate_until:
-            certificate_expiry.labels(backup.backup, backup.node).set(backup.certificate_until.timestamp())
-    write_to_textfile(str(file), metrics.registry)
+            metrics.set(*_CERTIFICATE_END, backup.certificate_until.timestamp(), backup=backup.backup, node=backup.node)
+    metrics.write()
 
 
-def write_for_drill(result: DrillVerification, file: Path) -> None:
-    metrics = _RunMetrics(result.issued, result.verdict, offline=False)
+def write_for_drill(result: "DrillVerification", file: Path) -> None:
+    metrics = _describe_run(file, result.issued, result.verdict, offline=False)
     if written := result.oldest_part_written or result.backup_written:
-        metrics.backup_time.labels(result.backup, "").set(written.timestamp())
+        metrics.set(*_BACKUP_TIME, written.timestamp(), backup=result.backup, node="")
     recovery_description = "Time from the first restore step until all checks passed"
     measurements = (
         ("unproven", "Listed stores and queries that the run did not prove", len(result.missing_proof)),
@@ -56,5 +43,16 @@ def write_for_drill(result: DrillVerification, file: Path) -> None:
     )
     for name, description, value in measurements:
         if value is not None:
-            metrics.add_gauge(name, description).set(value)
-    write_to_textfile(str(file), metrics.registry)
+            metrics.set(name, description, value)
+    metrics.write()
+
+
+def _describe_run(file: Path, began: datetime, verdict: BackupVerdict, *, offline: bool) -> MetricsFile:
+    """Return the metrics that every run has."""
+    metrics = MetricsFile(file, "swarmdrill_verify")
+    metrics.set("last_run_timestamp_seconds", "Time of the last verification", began.timestamp())
+    metrics.set("offline", "1 if only the files were checked, without a restore", offline)
+    description = "1 for the verdict of the last run, 0 for the others"
+    for possible in BackupVerdict:
+        metrics.set("verdict", description, possible is verdict, verdict=possible.value)
+    return metrics

@@ -164,11 +164,13 @@ def read_expected_drills(reports: Path) -> Mapping[str, str]:
 
 
 def remove_last_batch(reports: Path) -> None:
-    """Remove the previous batch's record, documents and test results, so they are not mistaken for this one's."""
+    """Remove the previous batch's record and test results, so they are not mistaken for this one's.
+
+    The jobs' signed results stay until the command that wrote them runs again.
+    """
     owned_files.remove_documents(reports, [RECORD_FILE])
     owned_files.remove_test_reports(reports)
     for job in (reports / JOBS_DIR).glob("*/"):
-        owned_files.remove_documents(job, document_digests(job))
         owned_files.remove_test_reports(job)
 
 

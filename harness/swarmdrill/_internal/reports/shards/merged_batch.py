@@ -13,7 +13,8 @@ from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.reports import attempts, owned_files
+from swarmdrill._internal.judge.recording import list_observation_files
+from swarmdrill._internal.reports import attempts, evidence, owned_files
 from swarmdrill._internal.reports.results.records import read_run
 from swarmdrill._internal.reports.shards import batch, merged_files, merging
 from swarmdrill._internal.reports.shards.shard_files import ShardRun, describe_exit_status, find_damaged_junit
@@ -158,9 +159,22 @@ def write(merged: MergedBatch, reports: Path) -> Path:
     for job_dir, job in merged.jobs.items():
         target = reports / batch.JOBS_DIR / job_dir.name
         target.mkdir(parents=True, exist_ok=True)
+        _remove_job_documents(target)
         for name in job.documents:
             shutil.copyfile(job_dir / name, target / name)
     return results
+
+
+def remove_last_merge(reports: Path) -> None:
+    """Remove the documents that the previous merge has copied. Those of jobs that ran in `reports` itself stay."""
+    for job_dir in (reports / batch.JOBS_DIR).glob("*/"):
+        if not list_observation_files(job_dir):  # a merge does not copy these
+            _remove_job_documents(job_dir)
+
+
+def _remove_job_documents(job_dir: Path) -> None:
+    owned_files.remove_documents(job_dir, batch.document_digests(job_dir))
+    evidence.remove_unreferenced(job_dir)
 
 
 def collect_job_results(merged: MergedBatch, reports: Path) -> Path:

@@ -14,9 +14,8 @@ from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.base.serialization import describe_validation_error
 from swarmdrill._internal.commands.certify.certificate import page
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, Certificate
-from swarmdrill._internal.judge import recording
 from swarmdrill._internal.judge.reasons import DrillVerdict
-from swarmdrill._internal.reports import signature
+from swarmdrill._internal.reports import evidence, signature
 from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY, SIGNATURE_SUFFIX, Documents, ResultFiles
 from swarmdrill._internal.request.drill_file import DisasterName
 from swarmdrill._internal.request.fields import to_one_line
@@ -24,20 +23,18 @@ from swarmdrill._internal.request.fields import to_one_line
 CERTIFICATE_FILE = "certificate.json"
 PAGE_FILE = "certificate.html"
 BADGE_FILE = "certificate.svg"
-FILES = ResultFiles(
-    signature.CERTIFICATE_PREDICATE, CERTIFICATE_FILE, (PAGE_FILE, BADGE_FILE, recording.OBSERVATIONS_FILE)
-)
+FILES = ResultFiles(signature.CERTIFICATE_PREDICATE, CERTIFICATE_FILE, (PAGE_FILE, BADGE_FILE))
 
 
 def render(certificate: Certificate, directory: Path, language: str = "en") -> Documents:
     """Return the JSON, page and badge for the reports in `directory`. The history keeps a copy of the JSON."""
-    has_report = (directory / page.ALLURE_REPORT).is_file()
+    has_report = (directory / evidence.ALLURE_REPORT).is_file()
     contents = {
         CERTIFICATE_FILE: CERTIFICATE_ADAPTER.dump_json(certificate, indent=2) + b"\n",
         PAGE_FILE: page.render(certificate, language, has_report=has_report).encode(),
         BADGE_FILE: page.render_badge(certificate).encode(),
     }
-    return Documents(FILES, contents, archived_at=certificate.issued)
+    return Documents(FILES, contents, archived_at=certificate.issued, links_to_transcripts=True)
 
 
 def read_certificate_history(

@@ -1,14 +1,23 @@
-"""Export certificates as metrics for the textfile collector of Prometheus's node exporter."""
+"""Export certificates as metrics."""
 
+import math
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from prometheus_client import CollectorRegistry, Gauge, write_to_textfile
-
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill._internal.judge.reasons import DrillVerdict
+from swarmdrill._internal.reports.metrics_file import MetricsFile
 
-_PREFIX = "swarmdrill_certificate"
+_DESCRIPTIONS = {
+    "last_run_timestamp_seconds": "Time of the last drill",
+    "last_success_timestamp_seconds": "Time of the last passing drill",
+    "restores": "1 if the last drill restored everything; 0 if it did not or the result is unknown",
+    "verdict": "1 for the last verdict, 0 for the others",
+    "disaster_verdict": "1 for the last verdict of each disaster, 0 for the others",
+    "unproven": "Listed stores and traffic steps that the last drill did not prove",
+    "rto_seconds": "Time from the first restore step until users were served",
+    "rpo_seconds": "Age of the last restored change to the swarm state",
+}
 
 
 def write(
@@ -17,46 +26,46 @@ def write(
     file: Path,
     *,
     problem_count: int,
+    undecided_since: float = -math.inf,
 ) -> None:
-    """Write each drill's latest verdict, time, RTO and RPO, and its last pass. `certificates` are oldest first."""
-    registry = CollectorRegistry()
+    """Write each drill's latest verdict, time, RTO and RPO, and its last pass. `certificates` are oldest first.
 
-    def gauge(name: str, description: str, *labels: str) -> Gauge:
-        return Gauge(f"{_PREFIX}_{name}", description, ["drill", *labels], registry=registry)
+    `undecided_since` is when the latest run began, in epoch seconds, if it ended without a verdict. An earlier pass
+    then counts as unknown.
+    """
+    metrics = MetricsFile(file, "swarmdrill_certificate")
+    metrics.set("problems", "Certificates that were changed or are missing", problem_count)
 
-    last_run = gauge("last_run_timestamp_seconds", "Time of the last drill")
-    last_success = gauge("last_success_timestamp_seconds", "Time of the last passing drill")
-    restores = gauge(
-        "restores", "1 if the last drill restored everything; 0 if it did not or the result is unknown", "disaster"
-    )
-    verdict = gauge("verdict", "1 for the last verdict, 0 for the others", "verdict")
-    disaster_verdict = gauge(
-        "disaster_verdict", "1 for the last verdict of each disaster, 0 for the others", "disaster", "verdict"
-    )
-    unproven = gauge("unproven", "Listed stores and traffic steps that the last drill did not prove")
-    rto = gauge("rto_seconds", "Time from the first restore step until users were served", "disaster")
-    rpo = gauge("rpo_seconds", "Age of the last restored change to the swarm state", "disaster")
-    Gauge(f"{_PREFIX}_problems", "Certificates that were changed or are missing", registry=registry).set(problem_count)
-    for each in certificates:
-        last_run.labels(each.name).set(each.issued.timestamp())
-        unproven.labels(each.name).set(len(each.missing_proof or each.unproven))
+    def put(name: str, value: float, **labels: str) -> None:
+        metrics.set(name, _DESCRIPTIONS[name], value, **labels)
+
+    for drill, last_pass in last_passes.items():
+        if last_pass is not None:
+            put("last_success_timestamp_seconds", last_pass.issued.timestamp(), drill=drill)
+    latest_by_drill = {certificate.name: certificate for certificate in certificates}
+    for drill, latest in latest_by_drill.items():
+        is_superseded = latest.issued.timestamp() < undecided_since
+        put("last_run_timestamp_seconds", latest.issued.timestamp(), drill=drill)
+        put("unproven", len(latest.missing_proof or latest.unproven), drill=drill)
+        verdict = _current_verdict(latest.verdict, is_superseded=is_superseded)
         for possible in DrillVerdict:
-            verdict.labels(each.name, possible.value).set(each.verdict is possible)
-    for name, newest in last_passes.items():
-        if newest is not None:
-            last_success.labels(name).set(newest.issued.timestamp())
-    for name in dict.fromkeys(each.name for each in certificates):
-        for result in _newest_results([each for each in certificates if each.name == name]):
-            disaster = result.disaster.value
-            restores.labels(name, disaster).set(result.verdict is DrillVerdict.RESTORES)
+            put("verdict", verdict is possible, drill=drill, verdict=possible.value)
+        for result in _newest_results([certificate for certificate in certificates if certificate.name == drill]):
+            labels = {"drill": drill, "disaster": result.disaster.value}
+            verdict = _current_verdict(result.verdict, is_superseded=is_superseded)
+            put("restores", verdict is DrillVerdict.RESTORES, **labels)
             for possible in DrillVerdict:
-                disaster_verdict.labels(name, disaster, possible.value).set(result.verdict is possible)
+                put("disaster_verdict", verdict is possible, **labels, verdict=possible.value)
             measured = result.measured[-1] if result.measured else None
             if measured and measured.rto is not None:
-                rto.labels(name, disaster).set(measured.rto)
+                put("rto_seconds", measured.rto, **labels)
             if measured and measured.rpo is not None:
-                rpo.labels(name, disaster).set(measured.rpo)
-    write_to_textfile(str(file), registry)
+                put("rpo_seconds", measured.rpo, **labels)
+    metrics.write()
+
+
+def _current_verdict(verdict: DrillVerdict, *, is_superseded: bool) -> DrillVerdict:
+    return DrillVerdict.UNKNOWN if is_superseded and verdict is DrillVerdict.RESTORES else verdict
 
 
 def _newest_results(certificates: Sequence[Certificate]) -> list[DisasterResult]:

@@ -17,14 +17,14 @@ from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.pipeline import durations
 from swarmdrill._internal.pipeline.outcome import Costs
-from swarmdrill._internal.reports import templates, timing_chart
+from swarmdrill._internal.reports import evidence, templates, timing_chart
 from swarmdrill._internal.reports.answer import Answer
 from swarmdrill._internal.reports.timeline import lanes
 from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
 from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
 
 _PACKAGE = "swarmdrill._internal.commands.certify.certificate"
-ALLURE_REPORT = "html/index.html"  # relative to the page
+_ALLURE_REPORT = f"{evidence.CERTIFICATE_EVIDENCE}/{evidence.ALLURE_REPORT}"  # relative to the page
 _NO_VALUE = "\N{EN DASH}"
 # A phase is stored under the event that ends it, but its bar covers the time before that event.
 _PHASE_LABELS: dict[str, Message] = {
@@ -51,7 +51,7 @@ def render(certificate: Certificate, language: str = "en", *, has_report: bool =
         headline=_headline(certificate),
         outcome_of=partial(_label_outcome, certificate),
         drill_timeline=partial(render_timeline, certificate.reasons, language=language),
-        report=ALLURE_REPORT if has_report else "",
+        report=_ALLURE_REPORT if has_report else "",
         notable=without_harmless_errors,
         is_state_at_stake=_is_state_at_stake,
         heading=_heading(certificate),

@@ -17,7 +17,6 @@ from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.proof import MissingProof, without_refusals
 from swarmdrill._internal.judge.reasons import Reason, Severity
-from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import collect_advice, describe_consequence, not_checked_lines
 from swarmdrill._internal.reports import signature
@@ -26,7 +25,7 @@ from swarmdrill._internal.reports.proof import proof_rows, qualify_headline
 from swarmdrill._internal.reports.signed_results import ResultFiles
 
 RESULT_FILE = "verification.json"
-FILES = ResultFiles(signature.VERIFICATION_PREDICATE, RESULT_FILE, (OBSERVATIONS_FILE,))
+FILES = ResultFiles(signature.VERIFICATION_PREDICATE, RESULT_FILE)
 _FORBID_EXTRA = ConfigDict(extra="forbid")
 
 
