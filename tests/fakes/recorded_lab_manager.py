@@ -8,7 +8,7 @@ import pytest
 
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.lab.machines import removal
+from swarmdrill._internal.lab.machines import network_policy, removal
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.swarm import boot as swarm_boot
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -54,7 +54,7 @@ def install_recording_stubs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     def cluster() -> FakeCluster:
         return FakeCluster(log, f"cluster{next(counter)}")
 
-    def boot(lab: Lab, settings: Settings, clock: object, during_boot: object) -> FakeCluster:
+    def boot(lab: Lab, settings: Settings, clock: object, during_boot: object, needs_isolation: bool) -> FakeCluster:
         assert lab.in_use(), "a lab that boots must be locked, or it is reaped by others"
         log.labs.append(lab)
         lab.directory.mkdir()
@@ -67,6 +67,7 @@ def install_recording_stubs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
         log.act("use", lab.directory.name)
         return cluster()
 
+    monkeypatch.setattr(network_policy, "has_firewall", lambda lab: True)
     monkeypatch.setattr(swarm_boot, "boot", boot)
     monkeypatch.setattr(removal, "destroy_and_remove", lambda lab, clock: log.act("take down", lab.directory.name))
     monkeypatch.setattr(lease_module, "reset", lambda cluster: log.act("reset", cluster.name))

@@ -1,7 +1,7 @@
 version: 2
 name: a backup with an upload
 stack: compose.yaml
-lab: {managers: 1, network: isolated}
+lab: {managers: 1}
 carry: [compose.yaml]
 backup:
   - run: scp compose.yaml vault.lab.test:/srv/backup/

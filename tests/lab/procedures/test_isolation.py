@@ -12,6 +12,12 @@ from swarmdrill._internal.lab.machines import subnets
 
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="needs the containers' firewall")]
 IP_FREEBIND = 15  # Linux socket option: allow binding to an address that does not exist yet
+SCENARIO = """from swarmdrill.api import scenario
+
+@scenario(id="connects", title="A node connects to the host")
+def test_connects(cluster):
+    assert cluster.managers[0].run(%r, check=False).exit_status == 0
+"""
 
 
 def test_node_that_flushes_its_iptables_rules_reaches_only_the_allowed_port(product):
@@ -29,7 +35,7 @@ def test_node_that_flushes_its_iptables_rules_reaches_only_the_allowed_port(prod
         drill = {
             "version": 1,
             "stack": "stack.yml",
-            "lab": {"managers": 1, "network": "isolated", "allow": [f"host:{allowed_port}"]},
+            "lab": {"managers": 1, "allow": [f"host:{allowed_port}"]},
             "prepare": [{"run": "iptables -F && iptables -t mangle -F"}, *connect],
             "backup": [{"run": "true"}],
             "restore": [{"run": "true"}],
@@ -45,3 +51,24 @@ def test_node_that_flushes_its_iptables_rules_reaches_only_the_allowed_port(prod
     # The blocked connection fails its `prepare` step, which is a bad request.
     assert process.returncode == 2
     assert f"blocked: {gateway}:{forbidden_port} (tcp) from manager1" in process.stderr
+
+
+@pytest.mark.parametrize("options", [["--registry"], ["--network=open"]])
+def test_own_scenario_reaches_the_host_only_from_an_open_lab(product, options):
+    *_, subnet = subnets.free_subnets(this_host())
+    with socket.socket() as listener:
+        listener.setsockopt(socket.IPPROTO_IP, IP_FREEBIND, 1)
+        listener.bind((str(subnet[1]), 0))
+        listener.listen()
+        gateway, port = listener.getsockname()
+        file = product.tmp_path / "test_own.py"
+        file.write_text(SCENARIO % f"echo > /dev/tcp/{gateway}/{port}")
+        lab_options = (f"--subnet={subnet}", "--managers=1", f"--reports-dir={product.tmp_path / 'reports'}")
+        process = product.swarmdrill("scenarios", str(file), *lab_options, *options, seconds=600)
+        readable, _, _ = select.select([listener], [], [], 0)
+    if options == ["--network=open"]:
+        assert (process.returncode, readable) == (0, [listener]), process.stdout + process.stderr
+    else:
+        assert (process.returncode, readable) == (1, []), process.stdout + process.stderr
+        assert f"blocked: {gateway}:{port} (tcp) from manager1" in process.stdout
+        assert "add --network=open" in process.stdout

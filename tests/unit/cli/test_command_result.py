@@ -47,7 +47,10 @@ def test_json_is_the_certificate_and_progress_goes_to_stderr(capfd):
     assert "progress" in output.err
 
 
-def test_quiet_prints_the_verdict_and_its_reasons(capfd):
+def test_quiet_prints_the_verdict_and_its_reasons(capfd, monkeypatch):
+    monkeypatch.setenv("GREETING", "hello")  # causes a warning
+    stack = Path("compose.yaml")
+    stack.write_text(stack.read_text() + "\nx-greeting: ${GREETING}\n")
     assert main(["certify", "--quiet"]) == ExitStatus.FAILED
     output = capfd.readouterr()
     reason_id, text = REASON.split(": ", 1)
@@ -57,7 +60,7 @@ def test_quiet_prints_the_verdict_and_its_reasons(capfd):
         f"  Fail  {text} [{reason_id}]",
     ]
     assert "progress" not in output.out + output.err
-    assert "not isolated" in output.err
+    assert "from your environment: GREETING" in output.err
 
 
 def test_quiet_batch_has_each_jobs_rows(capfd):

@@ -56,8 +56,8 @@ def scenario_seconds(cluster: Cluster, reports: Path) -> float:
     class _BenchLabKeeper(LabManager):
         """Gives the scenario the benchmark's cluster, which is already reset, and never cleans it up."""
 
-        def cluster(self, shape: Settings | None = None) -> Cluster:
-            del shape
+        def cluster(self, shape: Settings | None = None, *, needs_isolation: bool = True) -> Cluster:
+            del shape, needs_isolation
             return cluster
 
         def take_back(self, *, failed: bool, last: bool, since: LogMark, following: Settings | None = None) -> None:

@@ -22,7 +22,7 @@ _RUNNING_LAB_SETTINGS = _ENGINE_HOST_SETTINGS | {"timeout_scale"}
 _HOST_SETTINGS = _ENGINE_HOST_SETTINGS | {"provider"}
 _BOOT_SETTINGS = _HOST_SETTINGS | {"engine", "subnet", "timeout_scale"}
 _SIZE_SETTINGS = frozenset({"managers", "workers", "even_managers"})
-_LAB_SETTINGS = _BOOT_SETTINGS | _SIZE_SETTINGS | {"client", "registry", "daemon_json", "node_disk"}
+_LAB_SETTINGS = _BOOT_SETTINGS | _SIZE_SETTINGS | {"client", "network", "registry", "daemon_json", "node_disk"}
 _RECORDING_SETTINGS = _REPORT_SETTINGS | {"export", "record_states"}
 _JOB_SETTINGS = _LAB_SETTINGS | _RECORDING_SETTINGS | {"pause", "shard", "profile"}
 # The meanings of exit code 1.
@@ -53,7 +53,7 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
     },
     message("Plan an upgrade"): {
         "upgrade": Usage(
-            "--from=26.1.5 --to=28.5.2 --stack=compose.yaml --isolate",
+            "--from=26.1.5 --to=28.5.2 --stack=compose.yaml",
             _JOB_SETTINGS - {"engine"},
             message("NO-GO, or a preflight check failed"),
         ),

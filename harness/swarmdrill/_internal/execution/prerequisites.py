@@ -173,8 +173,8 @@ def load_images_and_volumes(
     shared = {each.name: each for each in plan_shares(drill.spec, stacks).volumes if each.name in external}
 
     def load(node: Machine) -> None:
-        # With --registry, a node boots without the built-in image. Stand-ins need it, and an isolated lab cannot pull.
-        if (drill.spec.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
+        # A node that may pull boots without the built-in image, which stand-ins need.
+        if has_stand_ins and cluster.lab.plan().registry:
             node.run("load-workload", why=LOAD_PURPOSE, timeout=LOAD_SECONDS)  # loads WORKLOAD_IMAGE
         if needs_built_in_copy(stacks, cluster.lab):
             tag_built_in_copy(node)

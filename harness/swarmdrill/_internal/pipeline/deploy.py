@@ -97,13 +97,13 @@ def deploy_workload(
 
 def _prepare_lab(context: DrillContext, loaded_images: Collection[str], on_lab_ready: Callable[[], None]) -> None:
     roles, drill, request = context.roles, context.spec, context.request
+    network.isolate(request.drill, roles.cluster.lab)
     # This may form the swarm again, so it precedes every change to the swarm.
     loaded_images = loaded_images or share_images(request.drill, request.stacks, roles.cluster)
     if drill.lab.swarm_init_options:
         recreate_swarm(roles.cluster, drill.lab.swarm_init_options)
     if drill.lab.autolock:
         roles.cluster.client.typed("swarm update --autolock=true", why=message("enable autolock")).or_raise()
-    network.isolate(drill.lab, roles.cluster.lab)
     provisioning.provision(
         request.drill,
         roles,

@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from pathlib import Path
 
-from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
@@ -27,7 +26,6 @@ from swarmdrill._internal.preflight.service_step_checks import find_service_step
 from swarmdrill._internal.preflight.share_checks import find_share_errors, find_unused_shares
 from swarmdrill._internal.preflight.uncovered import find_uncovered
 from swarmdrill._internal.request.accept_rules import find_unknown_fields
-from swarmdrill._internal.request.backup_services.recognition import warn_of_open_lab
 from swarmdrill._internal.request.carried_scripts import find_script_warnings
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.doubtful_values import find_doubtful_values
@@ -186,8 +184,11 @@ def check_drill(
             result.warnings += host_warnings.find_kernel_warnings(result.stacks, lists_data=declared.lists_data)
         why_no_mesh = "" if has_vips or host_mode_ports else why_no_vips
         result.problems += probe_counts.find_probe_errors(drill, result.stacks, no_mesh_reason=why_no_mesh)
-    if unsupported := network.why_isolation_unsupported(spec.lab, provider):
-        result.problems.append(drill.file.error_at(("lab", "network"), unsupported).message)
+    try:
+        network.require_supported(drill, provider)
+    except UsageProblem as unsupported:
+        result.problems.append(drill.file.error_at(("lab", "network"), unsupported.message).message)
+    result.problems += file_servers.find_exposed_volumes(spec.lab, result.stacks)
     for name in sorted(spec.lab.nodes.keys() - lab.nodes.keys()):  # configured in drill.yaml, but not in the lab
         result.problems.append(drill.file.error_at(("lab", "nodes", name), _missing_node_error(name)).message)
     if spec.lab.packages:
@@ -198,8 +199,11 @@ def check_drill(
     result.substitutions += _describe_placeholders(drill, result.stacks, environment)
     result.substitutions += redirection.describe_redirects(spec, result.stacks)
     result.warnings += redirection.find_unmatched_variables(drill, result.stacks)
-    result.warnings += _isolation_warnings(drill, provider)
-    result.warnings += warn_of_open_lab(spec.lab, result.stacks)
+    if drill.needs_isolation and isinstance(provider, IsolatingProvider) and not provider.has_firewall:
+        text = message(
+            "{name} labs can still reach this host, and blocked attempts are not listed.", name=provider.name
+        )
+        result.warnings.append(text)
     commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(spec))
     result.warnings += find_script_warnings(drill, commands)
     init_scripts = check_init_scripts(drill, shared_stores)
@@ -211,7 +215,6 @@ def check_drill(
     set_in_environment = {name for stack in result.stacks.values() for name in stack.variables if environment.get(name)}
     if names := sorted(set_in_environment - spec.variables.keys()):
         result.warnings.append(message("The lab gets these variables from your environment: {names:,}", names=names))
-    # Last, because a terminal's question about them follows.
     result.warnings += file_servers.find_storage_warnings(spec.lab, result.stacks)
     return result
 
@@ -280,18 +283,3 @@ def _describe_placeholders(
         if names:
             yield message("{kind}: {names:,}", kind=text, names=names)
     yield from filter(None, (binds.read_bind(each, drill.directory).substitution for each in external.binds))
-
-
-def _isolation_warnings(drill: LoadedDrill, provider: Provider) -> Iterator[Message]:
-    lab = drill.spec.lab
-    if lab.network is None and drill.is_generated:
-        yield message("The lab is not isolated, so your services can reach production. Add --isolate.")
-    elif lab.network is None and not drill.file.path.is_relative_to(locations.PACKAGE_DIRECTORY):
-        yield message(
-            "The lab is not isolated, so your scripts and services can reach production. In a drill file, set "
-            "lab.network to `isolated`, or to `open` to accept the risk. With `upgrade`, add --isolate."
-        )
-    if lab.is_isolated and isinstance(provider, IsolatingProvider) and not provider.has_firewall:
-        yield message("{name} labs can still reach this host, and blocked attempts are not listed.", name=provider.name)
-    if lab.is_isolated and drill.spec.procedure:
-        yield message("The Python procedure runs on this host, so the lab's isolation does not confine it.")

@@ -56,14 +56,19 @@ def cluster(
     request: pytest.FixtureRequest, _swarmdrill_lab_manager: "LabManager", drill_settings: Settings
 ) -> "Iterator[Cluster]":
     """A cluster with an empty swarm. Whatever the scenario leaves on it is removed afterwards."""
+    from swarmdrill._internal.pytestplugin import scenario_network  # noqa: PLC0415  (it loads the lab)
+
     manager = _swarmdrill_lab_manager
+    needs_isolation = scenario_network.needs_isolation(request.node, drill_settings)
     try:
-        cluster = manager.cluster(settings_for(request.node, drill_settings))
+        cluster = manager.cluster(settings_for(request.node, drill_settings), needs_isolation=needs_isolation)
+        image_supply = scenario_network.prepare_lab(request.node, cluster, drill_settings)
         request.node.stash[LOG_MARK] = cluster.mark_logs()
     except BaseException:
         manager.close(force_removal=True)
         raise
-    yield cluster
+    with image_supply:
+        yield cluster
     stash = request.node.stash
     next_item = stash.get(NEXT_ITEM, request.node)  # if unknown, assume that another scenario like this one follows
     manager.take_back(

@@ -115,6 +115,12 @@ def uses_chosen_procedure(item: pytest.Item) -> bool:
     return _uses_our_fixture(item, PROCEDURE_FIXTURE)
 
 
+def uses_foreign_fixture(item: pytest.Item) -> bool:
+    """Whether a user's fixture replaces the procedure or the stack of the item."""
+    fixtures = (_find_fixture(item, name) for name in (PROCEDURE_FIXTURE, "stack"))
+    return any(fixture is not None and not _is_ours(fixture) for fixture in fixtures)
+
+
 def needs_document_procedure(item: pytest.Item) -> bool:
     """Whether the item needs the documented procedure's steps, as shown by a `DocumentProcedure` annotation."""
     function = getattr(item, "function", None)

@@ -9,6 +9,7 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.base.waiting import Clock
+from swarmdrill._internal.lab.machines import network_policy
 from swarmdrill._internal.lab.machines.lab import Lab, default_lab, labs_dir
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.logs import LogMark
@@ -35,11 +36,11 @@ class LabManager:
     def lab(self) -> Lab | None:
         return self._lease.lab if self._lease else None
 
-    def cluster(self, shape: Settings | None = None) -> Cluster:
+    def cluster(self, shape: Settings | None = None, *, needs_isolation: bool = True) -> Cluster:
         """Return a cluster with an empty swarm, booting a lab if there is none with the settings `shape`.
 
         `shape` defaults to the run's settings. A lab that differs is removed first, so that a worker never has two.
-        Raises UsageProblem or LabBroken.
+        Without `needs_isolation`, the lab may be one that could not be isolated. Raises UsageProblem or LabBroken.
         """
         lab_settings = shape or self._settings
         if self._lease is not None and lab_settings != self._lease.lab_settings:
@@ -48,7 +49,12 @@ class LabManager:
             if self._settings.reuse:
                 self._lease = lease.borrow(default_lab(), lab_settings, self._clock)
             else:
-                self._lease = lease.boot(self._next_lab(), lab_settings, self._clock, self.during_boot)
+                self._lease = lease.boot(
+                    self._next_lab(), lab_settings, self._clock, self.during_boot, needs_isolation=needs_isolation
+                )
+        # The lab may have been booted for a test that can do without isolation.
+        if needs_isolation and lab_settings.is_isolated and not network_policy.has_firewall(self._lease.lab):
+            network_policy.isolate(self._lease.lab)
         return self._lease.cluster
 
     def _next_lab(self) -> Lab:

@@ -9,7 +9,7 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.base.waiting import Clock
-from swarmdrill._internal.lab.machines import removal
+from swarmdrill._internal.lab.machines import network_policy, removal
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.swarm import boot as swarm_boot
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -50,12 +50,14 @@ class Lease:
             self.cluster.close()
 
 
-def boot(lab: Lab, settings: Settings, clock: Clock, during_boot: Callable[[Lab], None] = lambda _: None) -> Lease:
+def boot(
+    lab: Lab, settings: Settings, clock: Clock, during_boot: Callable[[Lab], None], *, needs_isolation: bool
+) -> Lease:
     """Boot a lab, and remove it again if the boot fails. Raises UsageProblem or LabBroken."""
     lock = ExitStack()
     lock.enter_context(lab.lock())
     try:
-        cluster = swarm_boot.boot(lab, settings, clock, during_boot)
+        cluster = swarm_boot.boot(lab, settings, clock, during_boot, needs_isolation=needs_isolation)
     except BaseException as problem:
         with lock:
             if isinstance(problem, LabBroken):
@@ -71,6 +73,8 @@ def borrow(lab: Lab, settings: Settings, clock: Clock) -> Lease:
         lock.enter_context(lab.lock())
         cluster = Cluster.of(lab, clock)
         try:
+            if lab.plan().is_isolated:  # its firewall may have stopped, or have an earlier drill's allow-list
+                network_policy.isolate_if_possible(lab)
             reset(cluster)
         except BaseException:
             cluster.close()

@@ -13,7 +13,7 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings, suggest_command
 from swarmdrill._internal.host import resources
-from swarmdrill._internal.lab.machines import registry, removal, subnets
+from swarmdrill._internal.lab.machines import network_policy, registry, removal, subnets
 from swarmdrill._internal.lab.machines.build import releases
 from swarmdrill._internal.lab.machines.lab import default_lab
 from swarmdrill._internal.lab.machines.planning import (
@@ -24,7 +24,7 @@ from swarmdrill._internal.lab.machines.planning import (
 )
 
 
-def check_host(settings: Settings, *, lab_count: int) -> None:
+def check_host(settings: Settings, *, lab_count: int, needs_isolation: bool = False) -> None:
     """Raise UsageProblem, with a remedy, if this host cannot run `lab_count` labs at once with these settings.
 
     Also removes the labs of dead runs, and builds the node image so that parallel workers need not.
@@ -43,11 +43,15 @@ def check_host(settings: Settings, *, lab_count: int) -> None:
         print(localized(message("warning: {reason}", reason=line)), file=sys.stderr)
     if settings.reuse:
         require_matching_plan(default_lab(), settings)
+        if needs_isolation:
+            network_policy.require_same_network(default_lab(), settings)
         return
     provider.require_room(lab_count * settings.machines)
     require_disk_size(provider, settings)
     if not subnets.is_auto(settings.subnet):
         subnets.validate_subnet(settings.subnet, provider.host, settings.origin["subnet"])
+    if needs_isolation:
+        network_policy.require_isolating_host(settings)
     prepare_engine(provider, release)
 
 

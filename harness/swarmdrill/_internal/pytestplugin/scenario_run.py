@@ -27,7 +27,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe import diagnostics, lab_guard
 from swarmdrill._internal.observe.assertions import Judgement, use_judgement, wrap_third_party_assertion
 from swarmdrill._internal.procedures import loading
-from swarmdrill._internal.pytestplugin import session
+from swarmdrill._internal.pytestplugin import scenario_network, session
 from swarmdrill._internal.pytestplugin.collecting import last_junit
 from swarmdrill._internal.pytestplugin.items import claims_of, engine_label_of, scenario_info_of, title_of
 from swarmdrill._internal.pytestplugin.labels import AllureLabels
@@ -91,14 +91,17 @@ def hash_scenario_sources(items: Iterable[pytest.Item]) -> None:
             source_digests.file_digest(item.path)  # caches the digest for the results
 
 
-def prepare_host(config: pytest.Config) -> None:
+def prepare_host(test_session: pytest.Session) -> None:
     """Check the host and remove the leftovers of dead runs, before any scenario starts.
 
     Raises pytest.UsageError, or ends the session if the host is broken. Either way, the last run's files stay.
     """
+    config = test_session.config
     if session.remote_workers_of(config) is None:  # remote hosts were checked before the session started
+        settings = session.settings_of(config)
+        needs_isolation = scenario_network.session_needs_isolation(test_session, settings)
         with _rejecting_run_on_error(config):
-            check_host(session.settings_of(config), lab_count=session.worker_count(config) or 1)
+            check_host(settings, lab_count=session.worker_count(config) or 1, needs_isolation=needs_isolation)
         config.stash[session.IS_HOST_CHECKED] = True
     reporting: Any = config.pluginmanager.get_plugin(REPORTING_PLUGIN)
     reporting.open_files()
@@ -173,7 +176,7 @@ class ScenarioWrapper:
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         """Check the host before the workers start. Only a controller is registered early enough to get this hook."""
-        prepare_host(session.config)
+        prepare_host(session)
 
     @pytest.hookimpl(trylast=True)
     def pytest_unconfigure(self, config: pytest.Config) -> None:
@@ -217,8 +220,10 @@ class ScenarioWrapper:
             with reworded_failures():
                 judgement.require_expected_verdicts()  # a skip must not hide an unexpected verdict from before it
             raise
-        except Exception:
+        except Exception as problem:
             item.stash[session.FAILED] = True
+            if isinstance(cluster, Cluster):
+                scenario_network.explain_failure(item, problem, cluster, self._settings)
             # Collect diagnostics from every machine now, before anything is cleaned up.
             if cluster is not None and session.LOG_MARK in item.stash:  # the engine logs' position at the start
                 diagnostics.collect_diagnostics(cluster, item.stash[session.LOG_MARK])

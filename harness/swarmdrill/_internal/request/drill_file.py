@@ -17,6 +17,7 @@ from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, WrapValidator, field_validator, model_validator
 
+from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.documents.validation import validate_yaml
 from swarmdrill._internal.base.documents.yaml_file import YamlFile, read_yaml
 from swarmdrill._internal.base.errors import UsageProblem
@@ -187,9 +188,10 @@ class LabSection(_Section):
     data_path_port: int | None = Field(default=None, ge=1024, le=49151)
     """The UDP port of overlay networks, as with `docker swarm init --data-path-port`."""
     network: Literal["isolated", "open"] | None = None
-    """Whether the lab is [isolated](docs/isolation.md). Without this key it is open, with a warning."""
+    """Whether the lab is [isolated](docs/isolation.md). Normally it is."""
     allow: list[str] = []
-    """What an isolated lab may reach: host names, IPv4 addresses or CIDR blocks, each with an optional `:PORT`."""
+    """What an isolated lab may reach: host names, IPv4 addresses or CIDR blocks, each with an optional `:PORT`.
+    Even an open lab writes only to the [file servers](docs/isolation.md#nfs-and-cifs-volumes) that are named here."""
     packages: list[_Package] = []
     """Debian packages to install on every node."""
     shares: list[ListedShare] = []
@@ -222,12 +224,6 @@ class LabSection(_Section):
         return entries
 
     @model_validator(mode="after")
-    def _allows_only_if_isolated(self) -> "LabSection":
-        if self.allow and not self.is_isolated:
-            raise ValueError("allow needs network: isolated")
-        return self
-
-    @model_validator(mode="after")
     def _has_matching_roles(self) -> "LabSection":
         for name, node in self.nodes.items():
             if node.role and not name.startswith(node.role):
@@ -247,7 +243,7 @@ class LabSection(_Section):
 
     @property
     def is_isolated(self) -> bool:
-        return self.network == "isolated"
+        return self.network != "open"
 
     @property
     def swarm_init_options(self) -> list[str]:
@@ -857,6 +853,13 @@ class LoadedDrill:
     def has_other_services(self) -> bool:
         """Whether the swarm may run services that are in none of the stacks."""
         return self.spec.has_setup_steps
+
+    @property
+    def needs_isolation(self) -> bool:
+        """Whether the lab must be isolated. The drills that come with swarmdrill also run where it cannot be."""
+        if self.spec.lab.network is None:
+            return not self.file.path.is_relative_to(locations.PACKAGE_DIRECTORY)
+        return self.spec.lab.is_isolated
 
     @property
     def image_names(self) -> list[str]:

@@ -22,9 +22,10 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ClaimRefuted, ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.events import Event, StepStarted
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.lab.machines import registry
+from swarmdrill._internal.lab.machines import network_policy, registry
 from swarmdrill._internal.pipeline.job import Job, JobError
 from swarmdrill._internal.pipeline.monitoring import monitor
 from swarmdrill._internal.pipeline.monitoring.leader_search import LeaderSearch
@@ -146,7 +147,9 @@ class Project:
         self._cleanup.callback(require_reached)
         self._cleanup.callback(trace.TRACE.subscribe(act))
 
-    def _run_job(self, job: Job[Any, Any], scenario: Path, *_: object, **__: object) -> ExitStatus:
+    def _run_job(self, job: Job[Any, Any], scenario: Path, settings: Settings, *_: object, **__: object) -> ExitStatus:
+        if settings.is_isolated:  # as a boot does
+            network_policy.isolate(self.cluster.lab)
         module = importlib.import_module(f"{jobs.__name__}.{scenario.stem}")
         (test,) = (each for name, each in vars(module).items() if name.startswith("test_"))
         config = SimpleNamespace(pluginmanager=SimpleNamespace(get_plugin=lambda _: job))

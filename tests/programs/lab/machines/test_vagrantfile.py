@@ -204,6 +204,13 @@ def test_plugin_provider_supplies_its_own_definition(lab: Path) -> None:
     assert result.stdout.splitlines() == [f"{name} A4 unix:///of-the-user.sock" for name in MANAGERS], result.stderr
 
 
+@pytest.mark.parametrize("is_isolated", [True, False])
+def test_only_isolated_nodes_send_lookups_to_the_firewall(lab: Path, is_isolated: bool) -> None:
+    write_plan(lab, is_isolated=is_isolated)
+    result = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS)
+    assert result.stdout.count("--dns 10.254.77.1") == (len(MANAGERS) if is_isolated else 0), result.stderr
+
+
 def test_vagrant_uses_the_engine_in_the_plan(lab: Path) -> None:
     """The plan's `docker_host` overrides the user's DOCKER_HOST. The paper provider only makes the value visible."""
     (lab / "paper.rb").write_text(PLUGIN_DEFINITION)

@@ -177,7 +177,7 @@ from swarmdrill._internal.execution import network
 from swarmdrill._internal.execution.provisioning import StackRefused
 from swarmdrill._internal.pytestplugin.lab_manager import LabManager
 
-def boot(*_):
+def boot(*_, **options):
     with open("boots", "a") as file:
         file.write("boot\\n")
     cluster = MagicMock(machines=())

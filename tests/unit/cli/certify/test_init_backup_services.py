@@ -334,14 +334,6 @@ def test_an_existing_draft_is_not_changed(init):
     assert DRAFT.read_text() == "mine"
 
 
-@pytest.mark.parametrize("network", ["open", "isolated"])
-def test_check_warns_of_a_backup_service_in_an_open_lab(init, network, capsys):
-    init(web=WEB, nightly={"image": "nginx", "command": "/backup.sh"})
-    Path("drill.yaml").write_text(Path("drill.yaml").read_text().replace("network: isolated", f"network: {network}"))
-    assert main(CHECK) == ExitStatus.GOOD
-    assert ("prune your real backups: app_nightly" in capsys.readouterr().err) == (network == "open")
-
-
 @pytest.mark.parametrize(("entry", "error"), [("gone: {}", "Name one of"), ("web: {sftp: true}", "needs servers.sftp")])
 def test_a_redirect_that_cannot_work_is_rejected(init, entry, error, capsys):
     init(web=WEB, nightly=OFFEN)

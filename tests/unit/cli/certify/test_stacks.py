@@ -211,8 +211,7 @@ def test_an_executable_script_gets_no_warning(capsys):
 @pytest.mark.parametrize(
     ("drill_lines", "status", "expected"),
     [
-        ("x-lab: &lab {managers: 1}\nlab: *lab", ExitStatus.GOOD, "not isolated"),
-        ("lab: {allow: [host]}", ExitStatus.BAD_REQUEST, "allow needs network: isolated"),
+        ("x-lab: &lab {nodes: {worker2: {}}}\nlab: *lab", ExitStatus.BAD_REQUEST, "no worker2"),
         ("lab: {network: isolated, allow: ['a -j ACCEPT']}", ExitStatus.BAD_REQUEST, "expected a host name"),
         ("lab: {network: isolated, provider: virtualbox}", ExitStatus.BAD_REQUEST, "cannot isolate"),
         ("lab: {nodes: {worker1: {}}}", ExitStatus.BAD_REQUEST, "no worker1"),
@@ -220,7 +219,6 @@ def test_an_executable_script_gets_no_warning(capsys):
     ],
     ids=[
         "YAML anchor",
-        "allow without isolation",
         "invalid host",
         "provider cannot isolate",
         "unknown node",
@@ -357,7 +355,6 @@ def test_init_checks_the_volumes_in_use(stack, volumes):
         ("volumes: [row]", "not use row. Valid here: app_nas, app_rows, app_unused, other"),
         ("volumes: rows", "expected a list"),
         ("volums: [rows]", "did you mean volumes"),
-        ("volumes: [nas]", "not stored on the node's disk"),
         ("volumes: [named]", "also under data.exclude"),
         ("binds: [/var/run/docker.sock]", "part of the node's system"),
         ("binds: [rows]", "Move rows to data.volumes"),
@@ -380,6 +377,14 @@ def test_invalid_data_section_is_refused_with_its_line_number(capsys, line, erro
     assert main(["certify", "--check"]) == ExitStatus.BAD_REQUEST
     (problem,) = [each for each in "".join(capsys.readouterr()).splitlines() if error in each]
     assert "drill.yaml:7:" in problem
+
+
+def test_a_volume_on_an_allowed_file_server_cannot_be_listed(capsys):
+    stack = STATEFUL_STACK.replace('":/data"', '"nas.invalid:/data"')
+    drill = f"{MINIMAL_DRILL}lab: {{allow: [nas.invalid]}}\ndata: {{volumes: [nas]}}\n"
+    write_files({"stack.yml": stack, "drill.yaml": drill})
+    assert main(["certify", "--check"]) == ExitStatus.BAD_REQUEST
+    assert "not stored on the node's disk" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -28,7 +28,7 @@ UNCOVERED_CACHE = "neither lists nor excludes app_db:/cache. An anonymous volume
 VOLUMES = {
     "rows": {},
     "slots": {"name": "slot-{{.Task.Slot}}"},
-    "nas": {"driver_opts": {"type": "nfs", "device": ":/data"}},
+    "nas": {"driver_opts": {"type": "nfs", "device": "nas.invalid:/data"}},
     "plugin": {"driver": "rexray"},
     "memory": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}},
     "sockets": {},
@@ -149,7 +149,7 @@ def test_one_writer_is_enough_for_a_store_to_count():
 
 def test_remote_volumes_need_a_query(capsys):
     save_stack(["nas:/nas"], "pg:1")
-    Path("drill.yaml").write_text(DRILL.replace("isolated", "open"))
+    Path("drill.yaml").write_text(DRILL.replace("isolated", "isolated, allow: [nas.invalid]"))
     assert main(["certify", "--check"]) == 0
     assert "not on the node's disk: app_nas. Cover them with data.queries" in capsys.readouterr().err
 

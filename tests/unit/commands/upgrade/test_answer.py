@@ -83,9 +83,8 @@ def test_error_of_a_probe_points_at_its_port(compose):
     [
         ("", [], 2, "publish a web server's port"),
         (PORTS, ["--http-port=81"], 2, "--http-port 81: choose 8080"),
-        (PORTS, [], 0, "Add --isolate"),
     ],
-    ids=["no port", "wrong port", "open lab"],
+    ids=["no port", "wrong port"],
 )
 def test_messages_about_a_stack_assume_no_drill_file(compose, capsys, ports, options, status, remedy):
     compose.write_text(STACK + ports)

@@ -192,14 +192,14 @@ def test_passed_checks_appear_only_with_verbose(upgrade):
 @pytest.mark.parametrize(
     ("options", "command"),
     [
-        ("--to=29.9.0 --stack=agent.yaml", "--from=CURRENT --to=29.9.0 --stack=agent.yaml --isolate --registry"),
+        ("--to=29.9.0 --stack=agent.yaml", "--from=CURRENT --to=29.9.0 --stack=agent.yaml --registry"),
         ("--to=29.9.0 --backup=swarm --unlock-key-file=key", "--from-backup=swarm --to=29.9.0 --unlock-key-file=key"),
         ("--to=29.9.0 --api-client=ci=1.44", "--to=29.9.0 --stack=COMPOSE_FILE --api-client=ci=1.44"),
         ("--to=29 --stack=agent.yaml", "--to=29.8.0 --stack=agent.yaml"),
         ("--to=27.5 --stack=agent.yaml", "--to=X.Y.Z --stack=agent.yaml"),
         (
             "--current=26.1.5 --to=29.9.0 --stack=web.yaml",
-            "--from=26.1.5 --to=29.9.0 --stack=web.yaml --isolate --registry",
+            "--from=26.1.5 --to=29.9.0 --stack=web.yaml --registry",
         ),
         ("--current=26.1.5 --to=29.9.0 --stack=old.yaml", "--current=26.1.5 --to=29.9.0 --stack=old.yaml"),
         ("--backup=swarm", "--to=X.Y.Z --backup=swarm"),

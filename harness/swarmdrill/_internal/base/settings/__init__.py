@@ -88,6 +88,11 @@ class Settings:
     daemon_json: Path | None = None
     limit_disks: bool = True
     node_disk: float | None = None
+    network: str = "isolated"
+
+    @property
+    def is_isolated(self) -> bool:
+        return self.network != "open"
 
     @property
     def machines(self) -> int:
@@ -283,6 +288,7 @@ def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         origin=origin,
         daemon_json=daemon_json,
         node_disk=node_disk,
+        network=values["network"],
     )
 
 

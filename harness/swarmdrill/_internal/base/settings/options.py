@@ -102,6 +102,7 @@ OPTIONS: tuple[Option, ...] = (
         message("disk size of each container node, such as 20GB; auto shares the host's free space among the nodes"),
     ),
     Option("subnet", "auto", message("subnet of the lab's network, a /24 such as 10.213.7.0/24, or auto")),
+    Option("network", "isolated", message("whether the lab is cut off from your network"), ("isolated", "open")),
     Option("registry", "no", message("pull images on the host; an open lab's nodes may pull too"), is_flag=True),
     Option("keep", "never", message("leave the lab running after the session"), KEEP_CHOICES),
     Option("export", "never", message("when to archive a scenario's evidence"), KEEP_CHOICES),

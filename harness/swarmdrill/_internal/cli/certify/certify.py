@@ -18,7 +18,12 @@ from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli import batches, command_result, launcher
 from swarmdrill._internal.cli.added_results import add_failed_case, add_skipped_cases
 from swarmdrill._internal.cli.certify import output
-from swarmdrill._internal.cli.certify.drill_settings import derive_settings, read_requested_settings, with_drill_options
+from swarmdrill._internal.cli.certify.drill_settings import (
+    derive_settings,
+    read_requested_settings,
+    with_drill_options,
+    with_network_setting,
+)
 from swarmdrill._internal.cli.certify.inputs import InputDigests, procedure_files, pull_images
 from swarmdrill._internal.cli.certify.removed_disasters import report_removed_disasters
 from swarmdrill._internal.cli.certify.retry_prompt import RetryPrompt
@@ -28,7 +33,6 @@ from swarmdrill._internal.cli.certify.selection import (
     select_faults,
     warn_of_skipped_faults,
 )
-from swarmdrill._internal.cli.certify.storage_prompt import confirm_test_storage
 from swarmdrill._internal.cli.certify.verdict_summary import summarize_certificate, summarize_checks
 from swarmdrill._internal.cli.command_run import Conclusion, Ending, run_command
 from swarmdrill._internal.cli.engine_choice import with_custom_engine
@@ -60,11 +64,10 @@ from swarmdrill._internal.request import accept_rules
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.disaster_names import describe_unlisted_disaster
 from swarmdrill._internal.request.disaster_traits import LostMachines, traits_of
-from swarmdrill._internal.request.drill_file import Disaster, DisasterName, LabSection, LoadedDrill, read_drill
+from swarmdrill._internal.request.drill_file import Disaster, DisasterName, LoadedDrill, read_drill
 from swarmdrill._internal.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.request.python_procedure import load_python_procedure
 from swarmdrill._internal.request.stacks import placement
-from swarmdrill._internal.request.stacks.file_servers import RemoteVolume
 
 _CertifyJob = Job[DrillRequest, DrillOutcome | FaultOutcome]  # a request to a pytest session, and its results
 DEFAULT_DRILL_FILE = "drill.yaml"
@@ -121,7 +124,7 @@ def _run_drills(paths: Sequence[str], arguments: argparse.Namespace, settings: S
 def _load_drill(path: str, arguments: argparse.Namespace) -> LoadedDrill:
     if path == DEFAULT_DRILL_FILE and not os.path.lexists(path):
         raise UsageProblem(message("There is no {file} here. Write one with `swarmdrill init`.", file=path))
-    drill = read_drill(locations.expand_home(path), check_files=False)
+    drill = with_network_setting(read_drill(locations.expand_home(path), check_files=False), arguments)
     if arguments.strict:
         return LoadedDrill(drill.file, drill.spec.model_copy(update={"strict": True}))
     return drill
@@ -196,7 +199,6 @@ def _run_preflight(
     preflight.problems += accept_rules.find_accept_errors(drill, preflight.stacks)
     with preflight.collect_problems():
         require_possible_faults(arguments, drill, settings.managers)
-        # First, because a terminal's question about the last warning may follow.
         preflight.warnings[:0] = warn_of_skipped_faults(select_faults(arguments, drill.spec), drill.spec)
     with preflight.collect_problems():
         releases.find_release(settings.engine)  # raises for an unknown version
@@ -223,7 +225,6 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> Ending 
     arguments = with_drill_options(drill, given_arguments)  # a drill file can set command-line options too
     settings = with_custom_engine(derive_settings(drill, arguments, repeat=arguments.trials), arguments)
     preflight, procedure_paths = _run_preflight(drill, arguments, settings)
-    test_storage = confirm_test_storage(drill, preflight.stacks)
     faults = select_faults(arguments, drill.spec, settings.managers)
     disasters = [] if has_only_faults(arguments) else _select_disasters(arguments, drill)
     pull_images(drill, preflight.stacks, settings, is_quiet=arguments.quiet)
@@ -234,7 +235,7 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> Ending 
     request = DrillRequest(drill, preflight.stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
     prompt = None
     if settings.pause and is_terminal():
-        read_again = partial(_read_edited_request, drill.file.path, given_arguments, test_storage)
+        read_again = partial(_read_edited_request, drill.file.path, given_arguments)
         prompt = RetryPrompt(
             drill,
             inputs,
@@ -260,7 +261,7 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> Ending 
         inputs.signed_digests,
         disasters,
         [each for each in job.results if isinstance(each, DrillOutcome)],
-        _describe_lab(settings, drill.spec.lab, publish_as_host=arguments.publish_as_host),
+        _describe_lab(settings, drill, publish_as_host=arguments.publish_as_host),
         trial_count=arguments.trials,
         repeat_command=batches.format_command_line(arguments.command_line),
         previous_digest=previous_digest,
@@ -285,15 +286,12 @@ def _certify(drill: LoadedDrill, given_arguments: argparse.Namespace) -> Ending 
     return _conclude(certificate, removed_disasters, settings, names, key)
 
 
-def _read_edited_request(
-    path: Path, given_arguments: argparse.Namespace, test_storage: Sequence[RemoteVolume]
-) -> DrillRequest:
+def _read_edited_request(path: Path, given_arguments: argparse.Namespace) -> DrillRequest:
     """Read and check the user's files again, for a retry in this process. Raises UsageProblem."""
     drill = _load_drill(str(path), given_arguments)
     arguments = with_drill_options(drill, given_arguments)
     settings = with_custom_engine(derive_settings(drill, arguments), arguments)
     preflight, _procedure_paths = _run_preflight(drill, arguments, settings)
-    confirm_test_storage(drill, preflight.stacks, test_storage)
     pull_images(drill, preflight.stacks, settings)
     procedure = load_python_procedure(drill, load_procedure)
     return DrillRequest(drill, preflight.stacks, arguments.publish_as_host, procedure, process_environment())
@@ -378,12 +376,13 @@ def _explain_impossible_disasters(
         yield message("the disaster secrets-removed needs a stack with secrets")
 
 
-def _describe_lab(settings: Settings, lab: LabSection, *, publish_as_host: bool) -> dict[str, str]:
+def _describe_lab(settings: Settings, drill: LoadedDrill, *, publish_as_host: bool) -> dict[str, str]:
     always_shown = {name: str(getattr(settings, name)) for name in ("provider", "engine", "managers", "workers")}
     shown_if_set = {
         "daemon.json": daemon_json.load_daemon_config(settings).text,
-        "network": lab.network,
-        "allow": " ".join(lab.allow),
+        # No firewall confines this process, so a Python procedure reaches whatever the host does.
+        "network": "open to the Python procedure, which runs on the host" if drill.spec.procedure else settings.network,
+        "allow": " ".join(drill.spec.lab.allow),
         "ports": "rewritten to mode: host (--publish-as-host)" if publish_as_host else "",
     }
     return always_shown | {key: value for key, value in shown_if_set.items() if value}

@@ -8,7 +8,7 @@ from typing import Any
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.base.settings import OPTIONS, Settings, ini_lookup, process_environment
+from swarmdrill._internal.base.settings import OPTIONS, Settings, ini_lookup, process_environment, read_raw_setting
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.engine_choice import choose_engine_for_version
 from swarmdrill._internal.preflight.checks import check_drill
@@ -32,6 +32,7 @@ def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, *
         "workers": lab.workers,
         "engine": lab.engine,
         "provider": lab.provider,
+        "network": lab.network,
         "registry": lab.registry,
         "even_managers": lab.even_managers,
         "subnet": lab.subnet,
@@ -50,6 +51,16 @@ def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, *
     settings = Settings.read(merged, ini_lookup(), origins)
     reject_sharding(settings)
     return settings
+
+
+def with_network_setting(drill: LoadedDrill, arguments: argparse.Namespace) -> LoadedDrill:
+    """Return the drill with the network that its lab will have, which an option or a variable may set."""
+    given = vars(arguments).get("network") or drill.spec.lab.network
+    is_isolated = read_raw_setting("network", {"network": given}, ini_lookup()) != "open"
+    if is_isolated == drill.spec.lab.is_isolated:
+        return drill
+    lab = drill.spec.lab.model_copy(update={"network": "isolated" if is_isolated else "open"})
+    return type(drill)(drill.file, drill.spec.model_copy(update={"lab": lab}), drill.kept_volumes)
 
 
 def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> argparse.Namespace:

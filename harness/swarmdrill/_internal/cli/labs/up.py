@@ -8,7 +8,7 @@ from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
 from swarmdrill._internal.cli.progress import reap_dead_labs, show_progress
 from swarmdrill._internal.host import resources
-from swarmdrill._internal.lab.machines import registry
+from swarmdrill._internal.lab.machines import network_policy, registry
 from swarmdrill._internal.lab.machines.lab import default_lab
 from swarmdrill._internal.lab.machines.planning import check_daemon_json
 from swarmdrill._internal.lab.swarm import boot
@@ -23,6 +23,8 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     reap_dead_labs(settings)
     for line in check_daemon_json(settings):
         print_to_stderr(message("warning: {reason}", reason=line))
+    if not lab.plan_file.exists():
+        network_policy.require_isolating_host(settings)
     with lab.lock():
         boot.boot(lab, settings, clock).close()
         lab.keep()

@@ -20,7 +20,7 @@ from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.cli.option_types import add_flag
 from swarmdrill._internal.cli.progress import reap_dead_labs, show_progress
 from swarmdrill._internal.host import resources
-from swarmdrill._internal.lab.machines import registry, removal
+from swarmdrill._internal.lab.machines import network_policy, registry, removal
 from swarmdrill._internal.lab.machines.lab import Lab, default_lab
 from swarmdrill._internal.lab.swarm import boot
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -161,13 +161,16 @@ def _start(target: str, printer: Printer, settings: Settings, *, is_self_test: b
     if is_self_test and challenge_state.has_challenge(lab):
         raise UsageProblem(message("a challenge is already running: end it with `swarmdrill down`"))
     registry.provider_for_run(lab, lab_settings).require()
+    needs_isolation = name not in list_challenges()
+    if needs_isolation:
+        network_policy.require_isolating_host(lab_settings)
     if challenge.lab.upgrade:
         setup_actions.download_packages(challenge.lab.upgrade)
     reap_dead_labs(settings)
     with lab.lock():
         if challenge_state.has_challenge(lab):
             removal.destroy_and_remove(lab, clock)
-        cluster = boot.boot(lab, lab_settings, clock)
+        cluster = boot.boot(lab, lab_settings, clock, needs_isolation=needs_isolation)
         try:
             started = time.time()
             state = ChallengeState.create(name, started, challenge_setup.start_challenge(cluster, challenge))

@@ -28,7 +28,10 @@ from swarmdrill._internal.training.classroom.roster import MAX_SEATS, SWARMDRILL
 
 ACTIONS = ("up", "serve", "start", "board", "down")
 # The trainer's settings that apply to every trainee's lab.
-SHARED_SETTINGS = ("provider", "docker_host", "engine", "managers", "workers", "even_managers", "timeout_scale")
+SHARED_SETTINGS = (
+    *("provider", "docker_host", "engine", "network", "timeout_scale"),
+    *("managers", "workers", "even_managers"),
+)
 MIN_MEMORY_MIB = 256
 SCOREBOARD_REFRESH_SECONDS = 2
 DEFAULT_NOTICE_SECONDS = 15

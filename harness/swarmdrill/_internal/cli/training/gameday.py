@@ -64,7 +64,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     timestamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     directory = settings.reports_dir / "gameday" / locations.current_trainee() / timestamp
     with lab.lock(), _recording_transcript(directory):
-        cluster = boot.boot(lab, lab_settings, clock)
+        cluster = boot.boot(lab, lab_settings, clock, needs_isolation=False)
         try:
             state = replace(gameday.prepare_game_day(cluster, lab, fault), language=language)
             # From here on, progress output would reveal the fault to the player at this terminal.

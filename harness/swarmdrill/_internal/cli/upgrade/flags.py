@@ -31,9 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_repeatable(parser, "--pair", "FROM,TO", message("version pair of an upgrade matrix; may be repeated"))
     stack_help = message("Compose file to rehearse with, or to check offline")
     add_path(parser, "--stack", "FILE", stack_help, action=_SingleStackAction)
-    isolate_help = message("cut the lab off from other networks, so that your services cannot reach production")
-    # Without a default, it stays out of the fingerprints of batches that do not use it.
-    add("--isolate", action="store_true", default=argparse.SUPPRESS, help=isolate_help)
+    add("--isolate", dest="network", action="store_const", const="isolated", help=message("same as --network=isolated"))
     port_help = message("port of --stack to probe with HTTP (default: every TCP port)")
     add("--http-port", metavar="PORT", type=int, action="append", help=port_help)
     add_path(parser, "--drill", "FILE", message("your drill.yaml: its stack, probes, backup and restore"))

@@ -33,6 +33,8 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
         return None
     if conflicts := [f"--{name.replace('_', '-')}" for name in _INCOMPATIBLE_OPTIONS if options.get(name)]:
         raise UsageProblem(message("--from-backup cannot be combined with {options:,}", options=conflicts))
+    if options.get("network") == "open":
+        raise UsageProblem(message("--from-backup cannot be combined with {options:,}", options=["--network=open"]))
     if not arguments.after:  # --to
         raise UsageProblem(message("--from-backup requires --to=VERSION"))
     key_text = unlock.read_key_text(arguments)

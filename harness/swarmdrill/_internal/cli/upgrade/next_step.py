@@ -68,7 +68,7 @@ def _choose_next_step(
     if current:
         instruction = message("Next, rehearse the upgrade in a lab:")
     start = _rebuild_options(arguments, current="--from") or [f"--from={_UNKNOWN_VERSION}"]
-    lab_options = ["--isolate", "--registry"] if arguments.stack else []
+    lab_options = ["--registry"] if arguments.stack else []
     return instruction, [*start, *target, *sources, *lab_options, *other_options]
 
 

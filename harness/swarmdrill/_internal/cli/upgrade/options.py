@@ -9,6 +9,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import engine_choice
+from swarmdrill._internal.cli.certify.drill_settings import with_network_setting
 from swarmdrill._internal.cli.duration_options import parse_duration
 from swarmdrill._internal.cli.upgrade.preflight import read_daemon_json
 from swarmdrill._internal.cli.upgrade.stack_drill import build_stack_drill, build_swarm_copy_drill
@@ -75,10 +76,9 @@ def build_request(
 def load_upgrade_drill(arguments: argparse.Namespace) -> LoadedDrill:
     """Return the user's drill, one made from the user's Compose file, or the default one. Raises UsageProblem."""
     drill = _select_drill(arguments)
-    if not vars(arguments).get("isolate"):
-        return drill
-    lab = drill.spec.lab.model_copy(update={"network": "isolated"})
-    return type(drill)(drill.file, drill.spec.model_copy(update={"lab": lab}), drill.kept_volumes)
+    return (
+        drill if arguments.from_backup else with_network_setting(drill, arguments)
+    )  # a real backup is always isolated
 
 
 def _select_drill(arguments: argparse.Namespace) -> LoadedDrill:

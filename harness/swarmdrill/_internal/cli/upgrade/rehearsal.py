@@ -14,7 +14,6 @@ from swarmdrill._internal.cli import batches, command_result, engine_choice, lau
 from swarmdrill._internal.cli.added_results import add_skipped_cases
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, prepare_stacks
 from swarmdrill._internal.cli.certify.inputs import check_inputs
-from swarmdrill._internal.cli.certify.storage_prompt import confirm_test_storage
 from swarmdrill._internal.cli.command_run import Conclusion, Ending
 from swarmdrill._internal.cli.engine_match import describe_substitute_build
 from swarmdrill._internal.cli.private_names import deliver_names
@@ -92,8 +91,6 @@ def run(arguments: argparse.Namespace, settings: Settings, previous_digest: str)
     if uses_default_stack and len(swarm_size.roles) == 1:
         raise UsageProblem(message("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
 
-    if not arguments.plan:
-        confirm_test_storage(drill, stacks)
     if arguments.trials and not arguments.plan:  # the request is valid; run it once for each seed
         argv = [*arguments.command_line, f"--lang={arguments.lang}"]
         seeds = range(arguments.seed, arguments.seed + arguments.trials)
@@ -138,7 +135,8 @@ def _rehearse(
     """
     inputs = check_inputs(upgrade.drill, upgrade.stacks, settings, is_quiet=arguments.quiet)
     started = time.monotonic()
-    job = Job[UpgradeJob, UpgradeResults](upgrade)  # carries `upgrade` into a pytest session, and its results back
+    # The job carries `upgrade` into a pytest session, and its results back.
+    job = Job[UpgradeJob, UpgradeResults](upgrade, needs_isolation=upgrade.drill.needs_isolation)
     pytest_status = launcher.run_job(job, SCENARIO, settings, arguments)
     # If no lab booted, only the results of the preflight checks are known.
     results = job.results[0] if job.results else upgrade.results

@@ -4,6 +4,7 @@ import argparse
 
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.progress import show_progress
+from swarmdrill._internal.lab.machines import network_policy, registry
 from swarmdrill._internal.lab.machines.lab import default_lab
 from swarmdrill._internal.lab.machines.planning import make_plan
 
@@ -12,5 +13,9 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     show_progress()
     lab = default_lab()
     with lab.lock():
+        registry.selected_provider(settings).require()
+        network_policy.require_isolating_host(settings)
         make_plan(lab, settings)
+        if settings.is_isolated:
+            network_policy.isolate(lab)
         lab.keep()  # the lab must outlive this process, because Vagrant boots it afterwards

@@ -38,7 +38,7 @@ def restore(
     offline_result = replace(offline_result, notes=(*offline_result.notes, *config_notes))
     keys_by_address = {each.address: unlock.find_matching_key(key_text, each.files) for each in plan.members}
     request = VerifyJob(plan, images, keys_by_address, uncommitted_object_ids(plan, unlock.parse_keys(key_text)))
-    job = Job[VerifyJob, RestoredBackup](request)
+    job = Job[VerifyJob, RestoredBackup](request, needs_isolation=False)  # the restore also isolates each node
     status = launcher.run_job(job, SCENARIO, run_settings, arguments)
     for error in job.errors:
         if error.bad_request:
@@ -105,9 +105,11 @@ def lab_settings(settings: Settings, plan: RestorePlan, engine: str) -> Settings
 
 
 def single_use_settings(settings: Settings, addresses: Sequence[str]) -> Settings:
-    """Return the settings of a lab that holds production data at `addresses`. Such a lab is never kept or reused."""
+    """Return the settings of a lab that holds production data at `addresses`. It is never open, kept or reused."""
     subnet = choose_subnet(settings, addresses)
-    return replace(settings, subnet=subnet, reuse=False, keep="never", pause=None, registry=False, repeat=1)
+    return replace(
+        settings, subnet=subnet, network="isolated", reuse=False, keep="never", pause=None, registry=False, repeat=1
+    )
 
 
 def choose_subnet(settings: Settings, addresses: Sequence[str]) -> str:

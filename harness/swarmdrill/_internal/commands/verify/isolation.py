@@ -1,5 +1,6 @@
 """Give machines the backup's host names and addresses, and block all traffic out of the lab.
 
+These rules apply even on a host that cannot isolate the lab from outside.
 The addresses exist only inside the machines. Outbound packets are routed to an unconnected bridge and logged.
 """
 
@@ -13,8 +14,6 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.plan import BackedUpManager
 from swarmdrill._internal.execution.background import install_units, read_watcher_log, start_watcher
-from swarmdrill._internal.lab.machines import registry
-from swarmdrill._internal.lab.machines.isolation import IsolatingProvider
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
@@ -63,17 +62,7 @@ def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> Non
         start_watcher(machine, "watch-packets", json.dumps(settings))
 
     with trace.phase("isolate {machines:,}", machines=list(members)):
-        _add_provider_isolation(cluster)
         cluster.on_each(prepare, list(members))
-
-
-def _add_provider_isolation(cluster: Cluster) -> None:
-    """Add the provider's isolation, which a privileged task cannot undo. The nodes' own rules apply in any case."""
-    if isinstance(provider := registry.provider_of_lab(cluster.lab), IsolatingProvider):
-        try:
-            provider.isolate(cluster.lab.plan(), cluster.lab.directory, ())  # no destination is allowed
-        except LabBroken as problem:
-            trace.observe(message("this lab is isolated only by firewall rules on its nodes"), problem.message)
 
 
 def read_outbound_traffic(cluster: Cluster) -> OutboundTraffic:

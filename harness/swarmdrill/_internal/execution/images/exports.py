@@ -12,7 +12,6 @@ from swarmdrill._internal.host.saved_images import require_all_layers
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.request.compose_file import ComposeFile
-from swarmdrill._internal.request.drill_file import Drill
 from swarmdrill._internal.request.stacks.images import TRANSFER_TIMEOUT_SECONDS, name_on_host
 
 _PARALLEL_EXPORTS = 3  # more would starve the booting nodes
@@ -48,12 +47,12 @@ def _largest_first(images: Sequence[str], lab: Lab) -> Sequence[str]:
     return [image for _, image in sorted(zip(map(int, sizes), images, strict=True), reverse=True)]
 
 
-def export_image(image: str, lab: Lab, drill: Drill) -> Path | None:
+def export_image(image: str, lab: Lab) -> Path | None:
     """Return an image's archive once it is complete, or None if the nodes have to pull the image themselves."""
     try:
         return _ensure_exported(image, lab)
     except ClientFailed:
-        if drill.lab.is_isolated or not lab.plan().registry:  # the nodes cannot pull it either
+        if not lab.plan().registry:  # the nodes cannot pull it either
             raise
         return None
 

@@ -44,7 +44,7 @@ def collect_archives(
     """Return the archives of the host's images, and then the user's own. Raises LabBroken if an export fails."""
     archives = []
     for image in list_host_images(stacks):
-        if image not in skipped_names and (file := export_image(image, lab, drill.spec)):
+        if image not in skipped_names and (file := export_image(image, lab)):
             is_for_lab_registry = drill.spec.servers.hosts_image(image) and not _is_pinned_by_digest(image)
             archives.append(ImageArchive(file, image, is_for_lab_registry))
     own_files = dict.fromkeys(drill.image_archives)  # without duplicates

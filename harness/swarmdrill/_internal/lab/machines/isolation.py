@@ -69,7 +69,7 @@ class IsolatingProvider(Protocol):
     has_firewall: ClassVar[bool]
 
     def isolate(self, plan: Plan, directory: Path, allowed: Sequence[Destination]) -> None:
-        """Block outbound traffic until the lab is removed. `allowed` is already resolved. Raises LabBroken."""
+        """Block outbound traffic, replacing any earlier rules. `allowed` is already resolved. Raises LabBroken."""
 
     def blocked(self, plan: Plan) -> Sequence[BlockedAttempt]:
         """Return the distinct outbound attempts blocked so far. Raises LabBroken if isolation cannot be confirmed."""

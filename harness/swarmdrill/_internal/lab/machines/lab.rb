@@ -24,10 +24,16 @@ module SwarmdrillLab
     ARGV[at].include?("=") ? ARGV[at].split("=", 2).last : ARGV[at + 1]
   end
 
+  def self.isolated?(plan_file)
+    File.exist?(plan_file) && JSON.parse(File.read(plan_file))["is_isolated"]
+  end
+
   def self.plan
     file = File.join(DIRECTORY, "lab.json")
     if ARGV.include?("up") && !File.exist?(file)
       command("plan", *("--provider=#{provider}" if provider))
+    elsif !ENV["SWARMDRILL_LAB"] && (ARGV & %w[up reload resume]).any? && isolated?(file)
+      command("isolate", DIRECTORY) # the firewall does not survive a restart of the host
     end
     plan = File.exist?(file) ? JSON.parse(File.read(file)) : { "nodes" => [] }
     if ARGV.include?("up") && provider && provider != plan["provider"]

@@ -45,6 +45,7 @@ class Plan:
     docker_host: str = ""  # the engine that the lab was created on, in DOCKER_HOST's format; empty in old plans
     definition: str = ""  # the provider's Ruby file that defines a machine; empty in old plans
     daemon_json: str = ""  # the text of the nodes' daemon.json; empty for Docker's defaults
+    is_isolated: bool = False  # whether the lab was planned to be isolated (`network_policy`)
 
 
 PLAN_ADAPTER: TypeAdapter[Plan] = TypeAdapter(Plan)

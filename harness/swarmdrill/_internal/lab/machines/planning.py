@@ -53,13 +53,14 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         engine=settings.engine,
         network=network,
         subnet=subnet,
-        registry=settings.registry,
+        registry=settings.registry and not settings.is_isolated,
         pace=provider.pace(),  # the factor for all timeouts
         machine=options,
         nodes=_plan_nodes(settings, subnet, client_image),
         docker_host=provider.host.engine,
         definition=_definition_path(provider.definition),
         daemon_json=config.text,
+        is_isolated=settings.is_isolated,
     )
     hide_from_git(settings.state_dir)
     _ensure_ssh_key(lab)

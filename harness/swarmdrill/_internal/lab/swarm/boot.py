@@ -9,7 +9,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.base.waiting import Clock
-from swarmdrill._internal.lab.machines import vagrant
+from swarmdrill._internal.lab.machines import network_policy, vagrant
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.machines.planning import make_plan
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -34,12 +34,30 @@ _MANAGER_COUNTS = {
 }
 
 
-def boot(lab: Lab, settings: Settings, clock: Clock, during_boot: Callable[[Lab], None] = lambda _: None) -> Cluster:
+def boot(
+    lab: Lab,
+    settings: Settings,
+    clock: Clock,
+    during_boot: Callable[[Lab], None] = lambda _: None,
+    *,
+    needs_isolation: bool = True,
+) -> Cluster:
     """Boot the lab and form its swarm. Raises UsageProblem if this host cannot run it, and LabBroken on failure.
 
     `during_boot` runs in a thread while the machines boot. The lab has its plan and its network by then.
+    Unless the settings open it, the lab is isolated. Without `needs_isolation`, it also boots where that is impossible.
     """
     make_plan(lab, settings)
+    network_policy.require_same_network(lab, settings)
+    if settings.is_isolated and needs_isolation:
+        with trace.phase("isolate the lab's network"):
+            network_policy.isolate(lab)
+
+    def prepare() -> None:
+        if settings.is_isolated and not needs_isolation:
+            network_policy.isolate_if_possible(lab)
+        during_boot(lab)
+
     lab_size = _MANAGER_COUNTS.get(settings.managers) or message("{number} managers", number=settings.managers)
     if settings.workers == 1:
         lab_size = message("{managers} and one worker", managers=lab_size)
@@ -53,7 +71,7 @@ def boot(lab: Lab, settings: Settings, clock: Clock, during_boot: Callable[[Lab]
     ):
         with (
             in_background(lambda: [import_module(name) for name in _SLOW_IMPORTS]),
-            in_background(lambda: during_boot(lab)) as preparation,
+            in_background(prepare) as preparation,
         ):
             vagrant.up(lab, clock)
         preparation.result()

@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine, engine_of
 from swarmdrill._internal.lab.swarm.replies import DaemonError, Reply
-from swarmdrill._internal.lab.workload import options
+from swarmdrill._internal.lab.workload import image_supply, options
 from swarmdrill._internal.lab.workload.options import FileMount, MountReplacement
 
 PLACEMENT_SECONDS = 90
@@ -72,6 +72,7 @@ def create(
         *options.repeat_option("restart-delay", [] if restart_delay is None else [f"{restart_delay}s"]),
         *options.repeat_option("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
+    image_supply.request_image(image)
     line = shlex.join(["service", "create", "--detach", "--no-resolve-image", "--name", name, *arguments, image])
     engine_of(machine).typed(line, why=message("create service {name}", name=name)).or_raise()
 

@@ -20,6 +20,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.listing import filter_running_tasks, list_rows
 from swarmdrill._internal.lab.swarm.replies import DaemonError, Reply, short_error
+from swarmdrill._internal.lab.workload import image_supply
 from swarmdrill._internal.lab.workload.services import read_running_containers
 
 NAMESPACE_LABEL = "com.docker.stack.namespace"
@@ -93,7 +94,11 @@ class Stack:
         return f"{self.name}_{short_name}"
 
     def deploy(self, cluster: Cluster) -> None:
-        """Run `docker stack deploy` on the first manager, without resolving images: every node has them."""
+        """Run `docker stack deploy` on the first manager, without resolving images.
+
+        With `--registry`, the stack's images are first put on the nodes. Raises UsageProblem if one cannot be pulled.
+        """
+        image_supply.request_stack_images(self.compose_file)
         files: list[str | Path] = [quote_compose_path(self.compose_file)]
         cluster.client.ask(
             lambda client: client.stack.deploy(self.name, files, resolve_image="never"),
@@ -103,6 +108,7 @@ class Stack:
 
     def deploy_again(self, cluster: Cluster) -> Reply:
         """Deploy the stack over the existing one, and return the engine's reply, which may be a refusal."""
+        image_supply.request_stack_images(self.compose_file)
         arguments = ("--resolve-image", "never", "--compose-file", quote_compose_path(self.compose_file), self.name)
         return cluster.client.docker("stack", "deploy", *arguments, why=message("deploy the stack again"), timeout=60)
 

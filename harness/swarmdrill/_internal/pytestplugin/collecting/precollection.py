@@ -55,6 +55,10 @@ def will_run_scenarios(config: pytest.Config) -> bool:
     return scenarios is None or bool(scenarios)  # if the collection failed, assume that there are some
 
 
+def list_scenario_files(config: pytest.Config) -> list[Path]:
+    return [file for file in _test_files(config) if defines_scenario(file)]
+
+
 def all_files_have_scenarios(config: pytest.Config) -> bool:
     files = list(_test_files(config))
     return bool(files) and all(defines_scenario(file) for file in files)

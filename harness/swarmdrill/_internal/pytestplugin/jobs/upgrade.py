@@ -46,10 +46,11 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     try:
         rehearse_upgrade(drill_request, cluster, cluster.client_machine, results)
     finally:
-        blocked_notes = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
-        # With --from-backup or --stack, there is no drill file that could allow these connections.
-        if results.plan.swarm_copy or request.drill.is_generated:
-            blocked_notes = [each for each in blocked_notes if each != network.ALLOW_LIST_ADVICE]
+        # With --stack, there is no drill file that could allow these connections.
+        advice = network.OPEN_LAB_ADVICE if request.drill.is_generated else network.ALLOW_LIST_ADVICE
+        blocked_notes = network.describe_blocked_connections(cluster.lab, drill_request.stacks, advice)
+        if results.plan.swarm_copy:  # its lab cannot be opened
+            blocked_notes = [note for note in blocked_notes if note != advice]
         results.notes.not_covered += blocked_notes
         refusal = results.ending.refusal
         if refusal and blocked_notes:  # the blocked connections may explain the refusal
@@ -62,6 +63,6 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     decision = decide(results)
     if decision.verdict is not Decision.GO:
         text = message("{verdict}: {reasons:;}", verdict=decision.verdict.value, reasons=decision.reasons)
-        advice = "\n".join(advice_lines({cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes}))
+        remedy = "\n".join(advice_lines({cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes}))
         error = error_for(decision.reasons, results.notes.missing_proof)
-        raise ClaimRefuted(text, advice) if decision.verdict is Decision.NO_GO else error(text)
+        raise ClaimRefuted(text, remedy) if decision.verdict is Decision.NO_GO else error(text)

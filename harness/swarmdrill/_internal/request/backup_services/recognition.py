@@ -1,15 +1,12 @@
 """Find the services that take backups: those that run a known tool, and those that only look like a backup."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.request.backup_services.tool_files import Tool, load_tools
 from swarmdrill._internal.request.backup_services.tool_settings import ToolSettings
-from swarmdrill._internal.request.drill_file import LabSection
-from swarmdrill._internal.request.stacks.resolved import ResolvedStack
-from swarmdrill._internal.request.stacks.stack_service import StackService, list_services, read_if_text
+from swarmdrill._internal.request.stacks.stack_service import StackService, read_if_text
 
 BACKUP_WORD = re.compile(
     r"back-?up|(?<![a-z])(bku?p|bck|(pg|db|sql|mysql|mongo|my)?dump(s|er|all)?)(?![a-z]|\d{3})", re.I
@@ -95,19 +92,6 @@ def read_commands(service: StackService) -> str:
     paths = [*re.findall(r"/[\w./-]{1,255}\.(?:sh|py)\b", service.command), "/etc/crontabs/*", "/etc/cron.d/*"]
     scripts = [read_if_text(file) for path in paths for file in service.project_files(path)]
     return re.sub(r"(?m)^\s*#.*", "", "\n".join([service.command, *scripts]))
-
-
-def warn_of_open_lab(lab: LabSection, stacks: Mapping[str, ResolvedStack]) -> Iterator[Message]:
-    """Yield a warning if a backup service would run with its real image in a lab that is not isolated."""
-    if lab.is_isolated:
-        return
-    services = (each.service for each in find_backup_services(list_services(stacks)))
-    if names := [each.name for each in services if each.key not in each.stack.adaptation.stand_ins]:
-        yield message(
-            "These backup services run in an open lab, where they can upload test data to your real destination and "
-            "prune your real backups: {names:,}. Set lab.network to `isolated`.",
-            names=names,
-        )
 
 
 def _find_tool(service: StackService) -> Tool | None:

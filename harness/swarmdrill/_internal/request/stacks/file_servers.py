@@ -52,14 +52,22 @@ class RemoteVolume:
             return not entry.is_hostname or self.server in ("?", entry.host.lower())
         return entry.is_hostname or address in IPv4Network(entry.host)
 
-    def describe_risk(self) -> Message:
-        return message(
-            "The lab can write to volume {name} on the file server {server}. If production uses that storage, the "
-            "lab's services and steps will change or delete live data. Unless it is test storage, add "
-            "`volume: {name}` to lab.shares in a drill file, or give the lab no route to that server.",
+    def is_allowed_by_name(self, lab: LabSection) -> bool:
+        entries = map(Destination.parse, lab.allow)
+        return any(entry.host.lower() == self.server and self._may_match(entry) for entry in entries)
+
+    def describe_refusal(self) -> Message:
+        risk = message(
+            "The lab could change or delete live data in volume {name} on the file server {server}. "
+            "Add `volume: {name}` to lab.shares in a drill file, so that the lab supplies its own.",
             name=self.name,
             server=self.server,
         )
+        try:
+            Destination.parse(self.server)
+        except ValueError:  # lab.allow cannot name it
+            return risk
+        return message("{risk} If it is a test server, add {server} to lab.allow.", risk=risk, server=self.server)
 
 
 def list_remote_volumes(stacks: Mapping[str, ComposeFile], *, as_written: bool = False) -> Iterator[RemoteVolume]:
@@ -74,16 +82,17 @@ def list_remote_volumes(stacks: Mapping[str, ComposeFile], *, as_written: bool =
                 yield volume
 
 
-def find_exposed_volumes(lab: LabSection, stacks: Mapping[str, ComposeFile]) -> list[RemoteVolume]:
-    """Return the writable volumes whose server the lab may reach."""
-    return [each for each in list_remote_volumes(stacks) if each.is_writable and each.may_be_reached_from(lab)]
+def find_exposed_volumes(lab: LabSection, stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
+    """Yield an error for each writable volume whose server the lab may reach, unless `lab.allow` names that server."""
+    for volume in list_remote_volumes(stacks):
+        if volume.is_writable and volume.may_be_reached_from(lab) and not volume.is_allowed_by_name(lab):
+            yield volume.describe_refusal()
 
 
 def find_storage_warnings(lab: LabSection, stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
     if lab.allow:  # without any exception, unreachable storage is an error
-        unreachable = (each for each in list_remote_volumes(stacks) if not each.may_be_reached_from(lab))
-        yield from (describe_unreachable(each.name) for each in unreachable)
-    yield from (each.describe_risk() for each in find_exposed_volumes(lab, stacks))
+        unreachable = (volume for volume in list_remote_volumes(stacks) if not volume.may_be_reached_from(lab))
+        yield from (describe_unreachable(volume.name) for volume in unreachable)
 
 
 def describe_unreachable(volume_name: str) -> Message:

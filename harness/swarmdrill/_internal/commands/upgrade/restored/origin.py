@@ -50,7 +50,7 @@ def restore_swarm_copy(
     backup_by_machine = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
     managers = [*backup_by_machine]  # only the restored ones
     # Isolate through the provider, outside the machines, so that replacement machines are isolated too.
-    network.isolate(context.spec.lab, cluster.lab)
+    network.isolate(context.request.drill, cluster.lab)
     backup_addresses = {machine: backup.address for machine, backup in backup_by_machine.items()}
     listeners = {machine: backup.listener for machine, backup in backup_by_machine.items()}
     add_routes = partial(route_backup_addresses, backup_addresses=backup_addresses, listeners=listeners)

@@ -40,7 +40,7 @@ class ProductionRoles(MachineRoles):
 
 def create_empty_machines(request: RealBackupRequest, cluster: Cluster, client: Machine) -> ProductionRoles:
     """Isolate the lab, then give the nodes their identities and an engine without a swarm. Raises LabBroken."""
-    network.isolate(request.drill.spec.lab, cluster.lab)
+    network.isolate(request.drill, cluster.lab)
     firewall.allow_foreign_addresses(registry.provider_of_lab(cluster.lab).host, cluster.lab.plan())
     identities = request.identities
     lab_addresses = {each.name: each.address for each in (*cluster.machines, client)}

@@ -50,6 +50,12 @@ module SwarmdrillMachines
     ["--mount", "source=#{volume(plan, 'shares')},volume-nocopy,#{options}"]
   end
 
+  # Docker forwards lookups for a resolver on the host's loopback from the host itself, past the lab's firewall.
+  # Those for the gateway leave from the node, so the firewall blocks and records them.
+  def self.resolver(plan)
+    plan["is_isolated"] ? ["--dns", plan["subnet"].sub(%r{\d+/24\z}, "1")] : []
+  end
+
   # A plain `vagrant destroy` leaves volumes behind.
   def self.went_away(plan, name)
     system("docker", "volume", "rm", "--force", volume(plan, name), out: File::NULL)
@@ -70,6 +76,7 @@ module SwarmdrillMachines
       container.create_args = plan["machine"]["run_arguments"] + [
         "--mount", "source=#{volume(plan, node['name'])},#{plan['machine']['volume']}",
         *common_mount(plan),
+        *resolver(plan),
         "--network", plan["network"], "--ip", node["address"],
       ]
       container.env = {
