@@ -26,6 +26,7 @@ from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
 from swarmdrill._internal.request.drill_file import LoadedDrill
 from swarmdrill._internal.request.image_archives import require_loadable
+from swarmdrill._internal.request.secret_sources import remember_secrets
 from swarmdrill._internal.request.stacks.helper_images import add_named_images
 from swarmdrill._internal.request.stacks.images import (
     ImageSources,
@@ -104,6 +105,7 @@ def load_checked_stacks(
     for entry in spec.all_stacks:
         with checks.collect_problems():
             checks.stacks[entry.name] = load_stack(drill, entry, environment)
+    remember_secrets(drill, checks.stacks, environment)
     checks.raise_if_problems()  # the remaining checks need all stacks
     checks.problems += find_unknown_step_nodes(drill, settings)
     checks.problems += servers.find_server_errors(drill, checks.stacks)
