@@ -58,8 +58,38 @@ def crash_worker(project, until_age=float("inf")):
     project.patch.setattr(TaskReader, "summarize_service", with_crashes)
 
 
-@pytest.mark.parametrize(("seconds", "verdict"), [(40, "restores"), (9999, "restores (never ran: app_worker)")])
-def test_certify_names_a_crashing_service_unless_it_starts_late(project, capsys, seconds, verdict):
+@pytest.mark.parametrize("allowed", [[], ["web"]])
+def test_certify_stops_at_a_crashing_service(project, capsys, allowed):
+    project.write_drill({"backup": BACKUP, "restore": RESTORE, "judge": {"allow_failing": allowed}})
+    crash_worker(project)
+    assert certify(project) == 2
+    assert "exit (1). Fix it, or write `allow_failing: [app_worker]`" in capsys.readouterr().err
+
+
+def test_a_fault_drill_stops_at_a_crashing_service(project, capsys):
+    crash_worker(project)
+    assert project.run("certify", "--fault=killed") == 2
+    assert "allow_failing: [app_worker]" in capsys.readouterr().err
+
+
+def test_an_excuse_for_an_unknown_service_is_refused(project, capsys):
+    project.write_drill({"backup": BACKUP, "restore": RESTORE, "judge": {"allow_failing": ["wroker"]}})
+    assert project.run("certify", "--check") == 2
+    assert "There is no service wroker" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("allowed", "status"), [([], 2), (["worker"], 0)])
+def test_an_excuse_covers_a_task_that_can_never_start(project, allowed, status):
+    project.write_drill({"backup": BACKUP, "restore": RESTORE, "judge": {"allow_failing": allowed}})
+    project.world.daemons["manager1"].rejected_services["app_worker"] = "executable file not found in $PATH"
+    assert certify(project) == status
+
+
+@pytest.mark.parametrize(
+    ("seconds", "allowed", "verdict"), [(40, [], "restores"), (9999, ["worker"], "restores (never ran: app_worker)")]
+)
+def test_certify_passes_with_a_late_or_excused_service(project, capsys, seconds, allowed, verdict):
+    project.write_drill({"backup": BACKUP, "restore": RESTORE, "judge": {"allow_failing": allowed}})
     crash_worker(project, seconds)
     assert certify(project) == 0
     assert f"✓ a procedure: {verdict}" in capsys.readouterr().out.splitlines()

@@ -9,6 +9,7 @@ restore. A finding is a `Reason`, and its id is its `cause`.
 """
 
 import gzip
+import shutil
 from dataclasses import replace
 
 import pytest
@@ -20,10 +21,12 @@ from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.database_results import list_delays
 from swarmdrill._internal.judge.missing_proof import find_missing_proof, find_untested_data
 from swarmdrill._internal.judge.objects import find_backup_side_effects
+from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.provenance import downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.pipeline.backup_stage import findings_after_backup
+from swarmdrill._internal.request.accept_rules import accepted_losses
 from swarmdrill._internal.request.drill_file import read_drill
 
 # A replay cannot give these findings, because exit codes of steps and engine logs are not part of a recording.
@@ -31,7 +34,7 @@ NOT_RECORDED = {"step-failed", "step-timed-out", "hot-copy", "quorum-lost-in-bac
 NOT_RECORDED |= {"change-failed", "task-killed", "nothing-backed-up"}
 
 
-def replay_findings(recording):
+def replay_findings(recording, accepted=()):
     """Return the findings that `certify` derives from a recording's checkpoints."""
     checkpoints = recording.checkpoints
     reasons = [Reason(cause, NO_MESSAGE) for cause in recording.backup_flaws]  # found in the backup's files
@@ -48,8 +51,16 @@ def replay_findings(recording):
         *downgrade_disproved_findings(reasons, checkpoints),  # a good restore disproves "empty backup", for example
         *find_unlisted_damage(checkpoints),
         *find_data_warnings(checkpoints),
+        *find_partial_losses(checkpoints, accepted),
         *find_unproven_data(checkpoints),
     ]
+
+
+def read_spec(case, directory):
+    """Return the case's drill with its changes. The other files stay behind, since some are links out of the case."""
+    shutil.copy(case.source / case.drill, directory)
+    drill_only = replace(case, change=[change for change in case.change if change[0] == case.drill])
+    return read_drill(drill_only.apply_changes(directory), check_files=False).spec
 
 
 def replay_unproven(checkpoints):
@@ -62,9 +73,9 @@ def replay_unproven(checkpoints):
 
 
 @pytest.mark.parametrize("case", cases().values(), ids=lambda case: case.name)
-def test_replay_gives_the_expected_verdict(case):
+def test_replay_gives_the_expected_verdict(case, tmp_path):
     (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case.name}.json.gz").read_bytes()))
-    reasons = replay_findings(recording)
+    reasons = replay_findings(recording, accepted_losses(read_spec(case, tmp_path)))
     causes = {each.cause for each in reasons}
     failures = {each.cause for each in reasons if each.severity is not Severity.WARNING}
     failed_steps = {*case.expect} & {"step-failed", "step-timed-out"}  # not recorded, but they fail the drill too
@@ -81,7 +92,7 @@ def test_replay_gives_the_expected_verdict(case):
 @pytest.mark.parametrize("case", [case for case in cases().values() if case.status != 1], ids=lambda case: case.name)
 def test_case_exits_3_exactly_if_its_replay_lacks_proof(case, tmp_path):
     (recording,) = read_recordings(gzip.decompress((RECORDINGS / f"{case.name}.json.gz").read_bytes()))
-    accepted = {f"volume app_{name}" for name in read_drill(case.write(tmp_path)).spec.data.accept_unproven}
+    accepted = {f"volume app_{name}" for name in read_spec(case, tmp_path).data.accept_unproven}
     missing = {proof.name for proof in find_missing_proof(recording.checkpoints)}
     lacks_proof = (replay_unproven(recording.checkpoints) | missing) - accepted
     assert case.status == (3 if lacks_proof else 0)

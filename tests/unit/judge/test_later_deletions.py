@@ -20,8 +20,8 @@ def checkpoints():
     return recording.checkpoints
 
 
-def test_strict_mode_rejects_both_stores(checkpoints):
-    doubts = {each.subject: each.text for each in find_unproven_data(checkpoints, strict_only=True)}
+def test_both_stores_are_not_proven(checkpoints):
+    doubts = {each.subject: each.text for each in find_unproven_data(checkpoints)}
     assert "table orders has 0 of 2000 rows" in doubts["volume app_shop"]
     assert "100 of its files were deleted" in doubts["volume app_blobs"]
 

@@ -31,10 +31,10 @@ from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.judge.missing_proof import find_missing_proof
 from swarmdrill._internal.judge.objects import find_backup_side_effects
 from swarmdrill._internal.judge.observation import Baseline, NetworkPath, ProbeResult, TaskRun, UnmanagedContainer
+from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.reasons import Cause, Reason, Severity, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint, Recording, conceal_secrets, read_recordings
 from swarmdrill._internal.judge.state import ClusterState, SwarmObject
-from swarmdrill._internal.judge.swarm_settings import find_lost_settings
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe.processes import RoleProcess
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
@@ -48,7 +48,7 @@ from swarmdrill._internal.request.drill_file import read_drill
 
 # These causes come from step results, backup files and timings, not from observations of the swarm.
 CAUSES_NOT_IN_RECORDINGS = {
-    *(each for each in Cause if each.severity is Severity.WARNING and each is not Cause.SETTING_LOST),
+    *(each for each in Cause if each.severity is Severity.WARNING),
     *("step-failed", "step-timed-out", "nothing-backed-up", "stale-backup", "incomplete-backup", "target-missed"),
 }
 # A number of seconds that no wait reaches.
@@ -83,7 +83,7 @@ def replay_findings(recording):
         if checkpoint.stage == "restore":
             findings += checkpoint.assess().failures
             findings += find_address_warnings(checkpoint.observation)
-            findings += find_lost_settings(checkpoint.baseline, checkpoint.observation)
+            findings += find_partial_losses([checkpoint])
             continue
         # Any other checkpoint follows a backup, which must also have left the swarm's objects unchanged.
         findings += findings_after_backup(checkpoint, backup_number)
@@ -124,7 +124,7 @@ def test_replay_gives_the_verdict_and_leads_with_the_advice(case, tmp_path):
     commands = "\n".join(step.run for step in (*drill.backup, *drill.restore))
     findings = [*step_findings, *replay_findings(recording)]
     findings = add_advice(findings, recording.checkpoints, runs, commands, case.disaster)
-    only_warns = set(case.expect) <= {"wrong-address", "setting-lost"}
+    only_warns = set(case.expect) <= {"wrong-address"}
     assert (derive_verdict(findings) == "restores") == only_warns
     for text in case.advice:
         assert text in arrange_findings(findings)[0].reasons[0].advice

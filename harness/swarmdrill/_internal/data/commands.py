@@ -26,9 +26,11 @@ from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.execution.steps import StepRun, StepRunner, exec_options, require_steps_succeeded
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.data_model import ANY_SLOT, QueryResult, Store
+from swarmdrill._internal.judge.partial_losses import apply_acceptance
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import hmac_digest
 from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.request.accept_rules import accepted_losses
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.drill_file import DataStep, Query
 from swarmdrill._internal.request.stacks.resolved import KeyPath
@@ -66,7 +68,10 @@ def run_private_steps(
 
 def try_change_after_restore(declared: DeclaredData, roles: MachineRoles, backup_number: int) -> list[Reason]:
     """Run `data.change`, and return a finding if a step fails. Its output stays out of the reports."""
-    finding = partial(Reason, Cause.CHANGE_FAILED, allowed=not declared.data.databases)
+    return apply_acceptance(_try_change(declared, roles, backup_number), accepted_losses(declared.drill.spec))
+
+
+def _try_change(declared: DeclaredData, roles: MachineRoles, backup_number: int) -> list[Reason]:
     try:
         for runs in _run_each_step(declared, enumerate(declared.data.change), ("data", "change"), roles, backup_number):
             for run in (each for each in runs if not each.succeeded and not each.step.allow_failure):
@@ -78,9 +83,9 @@ def try_change_after_restore(declared: DeclaredData, roles: MachineRoles, backup
                     step=run.step.name or "",
                     why=why,
                 )
-                return [finding(text, run.machine, evidence=(text,))]
+                return [Reason(Cause.CHANGE_FAILED, text, run.machine, evidence=(text,))]
     except UsageProblem as problem:  # the step's service has no task
-        return [finding(problem.message, evidence=(problem.message,))]
+        return [Reason(Cause.CHANGE_FAILED, problem.message, evidence=(problem.message,))]
     return []
 
 

@@ -63,31 +63,28 @@ def find_unlisted_damage(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
                 yield from (each for each in comparison.findings() if each.allowed)
 
 
-def find_unproven_data(checkpoints: Sequence[Checkpoint], *, strict_only: bool = False) -> Iterator[Reason]:
-    """Warn of each store under `data:` that the disaster destroyed and whose restore could not be confirmed.
-
-    `strict_only` selects those that strict mode rejects in version 1, which ignores databases that are not listed.
-    """
-    for store, why, advice in list_unproven_stores(checkpoints, strict_only=strict_only):
+def find_unproven_data(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
+    """Warn of each store under `data:` that the disaster destroyed and whose restore could not be confirmed."""
+    for store, why, advice in list_unproven_stores(checkpoints):
         text = message("{name}: {why}", name=str(store), why=why)
         yield Reason(Cause.DATA_NOT_PROVEN, text, evidence=(text,), subject=str(store), specific_advice=advice)
 
 
-def list_unproven_stores(checkpoints: Sequence[Checkpoint], *, strict_only: bool = False) -> list[UnprovenStore]:
+def list_unproven_stores(checkpoints: Sequence[Checkpoint]) -> list[UnprovenStore]:
     by_name: dict[str, UnprovenStore] = {}
     for count, checkpoint in enumerate(checkpoints, 1):
         control = checkpoint.observation.data.control if checkpoint.observation.data else None
         if count == len(checkpoints) or (control and control.was_tried):  # an earlier round may have lost it for good
-            by_name |= {each.store.name: each for each in _find_unproven(checkpoints[:count], strict_only=strict_only)}
+            by_name |= {each.store.name: each for each in _find_unproven(checkpoints[:count])}
     return [*by_name.values()]
 
 
-def _find_unproven(checkpoints: Sequence[Checkpoint], *, strict_only: bool) -> Iterator[UnprovenStore]:
+def _find_unproven(checkpoints: Sequence[Checkpoint]) -> Iterator[UnprovenStore]:
     data = checkpoints[-1].baseline.data
     for store in [each for each in data.stores if each.is_listed and data.destroyed_copies(each)]:
         evidence = Evidence(store, checkpoints, includes_warnings=False)
         status, why = weigh(evidence)
-        if status is not Coverage.NOT_CHECKED and not strict_only:
+        if status is not Coverage.NOT_CHECKED:
             evidence = Evidence(store, checkpoints)
             status, why = weigh(evidence)
         if status is Coverage.NOT_CHECKED:

@@ -2,6 +2,7 @@
 
 import glob
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.judge.database_model import Contents, Database
@@ -61,31 +62,40 @@ def explain_doubt(contents: Contents) -> str:
     return ""
 
 
-def find_warnings(database: Database, objects: Objects, *, is_damaged: bool) -> Iterator[Reason]:
-    """Warn of patterns without effect and of details that a good procedure may lose."""
-    details = [*_describe_lowered(objects, is_damaged=is_damaged)]
-    details += [_describe_properties(name, properties) for name, properties in objects.minor_properties.items()]
-    patterns = [
-        message("the ignore pattern {pattern} matches nothing", pattern=each) for each in objects.unmatched_patterns
-    ]
-    for cause, texts in ((Cause.DATABASE_DETAIL_LOST, details), (Cause.IGNORE_UNMATCHED, patterns)):
-        if texts:
-            text = message("{name}: {why}", name=str(database), why=join_messages(abridge(texts)))
-            yield Reason(cause, text, database.machine, evidence=tuple(texts), subject=str(database))
-
-
-def _describe_lowered(objects: Objects, *, is_damaged: bool) -> Iterator[Message]:
-    if objects.lost_schema_version and not any(kind == "schema-version" for _, kind in objects.lowered):
-        yield message("its user_version was lost, and was set again after the application had started")
+def find_lost_details(database: Database, objects: Objects, *, is_damaged: bool) -> Iterator[Reason]:
+    """Report the details that dumps often omit, and that the restored database lacks."""
+    details = []
     if objects.short_lived_keys:
-        yield message("keys that expire much sooner than at the backup: {number}", number=objects.short_lived_keys)
+        number = objects.short_lived_keys
+        details.append(message("keys that expire much sooner than at the backup: {number}", number=number))
     for name, kind in objects.lowered:
         if kind == "history":
-            yield message("{object} has lost earlier versions of its rows", object=name)
-        elif kind == "float-digits" and not is_damaged:  # lost rows lower these two as well
-            yield message("{object} has its FLOAT values rounded to six digits", object=name)
-        elif kind == "next-id" and not is_damaged:
-            yield message("{object} may reuse the ids of deleted rows", object=name)
+            details.append(message("{object} has lost earlier versions of its rows", object=name))
+        elif kind == "float-digits" and not is_damaged:  # lost rows lower this as well
+            details.append(message("{object} has its FLOAT values rounded to six digits", object=name))
+    details += [_describe_properties(name, properties) for name, properties in objects.minor_properties.items()]
+    if details:
+        yield _summarize(Cause.DATABASE_DETAIL_LOST, database, details)
+
+
+def find_warnings(database: Database, objects: Objects, *, is_damaged: bool) -> Iterator[Reason]:
+    """Warn of patterns without effect, and of differences that have cost no data but may mislead the application."""
+    risks = []
+    if objects.lost_schema_version and not any(kind == "schema-version" for _, kind in objects.lowered):
+        risks.append(message("its user_version was lost, and was set again after the application had started"))
+    for name, kind in objects.lowered:
+        if kind == "next-id" and not is_damaged:  # lost rows lower this as well
+            risks.append(message("{object} may reuse the ids of deleted rows", object=name))
+    if risks:
+        yield replace(_summarize(Cause.DATABASE_DETAIL_LOST, database, risks), allowed=True)
+    if unmatched := objects.unmatched_patterns:
+        patterns = [message("the ignore pattern {pattern} matches nothing", pattern=pattern) for pattern in unmatched]
+        yield _summarize(Cause.IGNORE_UNMATCHED, database, patterns)
+
+
+def _summarize(cause: Cause, database: Database, texts: Sequence[Message]) -> Reason:
+    text = message("{name}: {why}", name=str(database), why=join_messages(abridge(texts)))
+    return Reason(cause, text, database.machine, evidence=tuple(texts), subject=str(database))
 
 
 def list_not_compared(database: Database, objects: Objects) -> Iterator[NotChecked]:

@@ -21,6 +21,7 @@ class ExpectedService:
     lacks: Text = ""  # something that the service needs and the lab does not have, such as its image
     unplaceable: int = 0  # the number of tasks that wait only because the lab is smaller than production
     has_completed: bool = False  # the managers list a task that exited 0, perhaps before the backup
+    may_fail: bool = False  # `judge.allow_failing` names it
 
 
 class VolumeContent(StrEnum):

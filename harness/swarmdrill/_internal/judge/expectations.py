@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.judge.expectation_model import (
     DatabaseAccess,
+    Expectations,
     ExpectedService,
     QueryOutcome,
     RestoredQuery,
@@ -31,7 +32,7 @@ from swarmdrill._internal.judge.services import (
 
 
 def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Check that the swarm runs the stacks' services. One that needs what the lab lacks is "not checked"."""
+    """Check that the swarm runs the stacks' services. `_find_services_that_never_ran` covers those that cannot."""
     if now.services is None or now.expectations is None:
         yield _report_missing_observation(message("Services"), now)
         return
@@ -40,9 +41,7 @@ def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Re
             text = message("The restored swarm has no service {service}", service=name)
             # `final_after`: once the failure has lasted this many seconds, the wait for recovery may end early.
             yield Reason(Cause.OBJECTS_LOST, text, subject=name, final_after=SETTLE_SECONDS)
-        elif expected.lacks:  # a text that names what the lab lacks, such as the service's image
-            yield NotChecked(message("service {service}", service=name), expected.lacks)
-        elif expected.has_replicas:
+        elif expected.has_replicas and not expected.lacks:
             yield from _check_tasks(name, expected, now.services[name], baseline.stable_seconds)
 
 
@@ -65,6 +64,8 @@ def _check_tasks(
         yield Reason(
             Cause.NOT_SERVING, text, subject=name, final_after=SETTLE_SECONDS, specific_advice=SCALED_DOWN_ADVICE
         )
+    elif expected.may_fail:
+        yield NotChecked(what, message("judge.allow_failing allows it to fail"))
     else:
         text = message("{service} has {now} of {count} stable tasks", service=name, now=stable_count, count=minimum)
         cause = Cause.SERVICE_DEGRADED if service.running or service.crashed else Cause.NOT_SERVING
@@ -145,7 +146,7 @@ def _find_query_failure(query: RestoredQuery) -> Reason | None:
 
 
 def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
-    """Yield each volume, query and probe that gave no evidence of a restore. `required` rules out a pass."""
+    """Yield each service, volume, query and probe that gave no evidence of a restore. `required` rules out a pass."""
     expectations = now.expectations
     if expectations is None:
         return
@@ -153,6 +154,7 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
     def explain_missing_task(service: str) -> str:
         return expectations.services[service].lacks or message("{service} has no running task", service=service)
 
+    yield from _find_services_that_never_ran(expectations)
     volumes, queries = expectations.volumes or (), expectations.queries or ()
     for volume in volumes:
         if volume.content is VolumeContent.NO_TASK:
@@ -189,6 +191,22 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
         yield NotChecked(message("service {service}", service=service), why, required=True)
     for name, reason in expectations.skipped_probes.items():
         yield NotChecked(message("probe {probe}", probe=name), reason, required=True)
+
+
+def _find_services_that_never_ran(expectations: Expectations) -> Iterator[NotChecked]:
+    """Yield the services that need something that the lab lacks, such as their image."""
+    for name, expected in expectations.services.items():
+        if not expected.lacks:
+            continue
+        if expected.may_fail or not expected.has_replicas:
+            yield NotChecked(message("service {service}", service=name), expected.lacks)
+            continue
+        why = message(
+            "It never ran ({why}). To test without it, write `{entry}` under `judge`.",
+            why=expected.lacks,
+            entry=f"allow_failing: [{name}]",
+        )
+        yield NotChecked(message("The service {service}", service=name), why, required=True)
 
 
 def find_unproven_expectations(now: Observation, not_checked: Iterable[NotChecked]) -> Iterator[MissingProof]:

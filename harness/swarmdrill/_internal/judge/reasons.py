@@ -262,7 +262,7 @@ class Cause(StrEnum):
     )
     DATA_LEFT = (
         "newer-data-left",
-        Severity.WARNING,
+        Severity.LOSS,
         "Files or rows that the disaster added are still there after the restore.",
         message(
             "If the restore should bring back exactly the backup, restore into an empty directory or database, and "
@@ -271,13 +271,13 @@ class Cause(StrEnum):
     )
     DIRECTORY_MISSING = (
         "directory-missing",
-        Severity.WARNING,
+        Severity.LOSS,
         "A directory that was empty at the backup is not back.",
         message("If the application needs them, create them in the restore. Otherwise list them in data.ignore."),
     )
     STORES_OUT_OF_STEP = (
         "stores-out-of-step",
-        Severity.WARNING,
+        Severity.LOSS,
         "A database came back from a later moment than a volume, so its rows may refer to files that are not back.",
         message("Back up the database before the files, or stop the application for the backup."),
     )
@@ -321,8 +321,9 @@ class Cause(StrEnum):
     )
     DATABASE_DETAIL_LOST = (
         "database-detail-lost",
-        Severity.WARNING,
-        "A restored database lacks a detail that dumps often omit, such as comments, row history or `FLOAT` digits.",
+        Severity.LOSS,
+        "A restored database lacks a detail that dumps often omit, such as comments, row history or `FLOAT` digits. "
+        "Ids that may be reused, and a `user_version` that the application set again, are only warnings.",
         message("If the application needs this detail, use the engine's physical backup, which keeps it."),
     )
     IGNORE_UNMATCHED = (
@@ -370,7 +371,7 @@ class Cause(StrEnum):
     CHANGE_FAILED = (
         "change-failed",
         Severity.LOSS,
-        "A step of `data.change` failed after the restore. Without `data.databases`, this is a warning.",
+        "A step of `data.change` failed after the restore.",
         message("Check that the restored application accepts writes, and that the step works with the next $BACKUP."),
     )
     TRAFFIC_FAILED = (
@@ -454,7 +455,7 @@ class Cause(StrEnum):
     )
     SETTING_LOST = (
         "setting-lost",
-        Severity.WARNING,
+        Severity.LOSS,
         "A rebuilt swarm lacks a setting that cannot be changed afterwards, such as its address pool or a subnet.",
         message("Pass the old value when you create the swarm or the network."),
     )
@@ -558,6 +559,15 @@ class Cause(StrEnum):
 
 # Warnings that follow from the kind of procedure, such as stopping all managers. Reports show them as its cost.
 INHERENT_CAUSES = frozenset({Cause.QUORUM_LOST})
+# Losses in a restore that otherwise works. They are warnings if `judge.accept` names them.
+ACCEPTABLE_LOSSES = (
+    Cause.CHANGE_FAILED,
+    Cause.DATABASE_DETAIL_LOST,
+    Cause.DIRECTORY_MISSING,
+    Cause.DATA_LEFT,
+    Cause.SETTING_LOST,
+    Cause.STORES_OUT_OF_STEP,
+)
 # Mistakes in the procedure, from which other findings follow. Each can also lead to the ones after it.
 _ROOT_CAUSES = (
     Cause.NOTHING_BACKED_UP,

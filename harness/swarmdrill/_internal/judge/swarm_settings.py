@@ -1,4 +1,4 @@
-"""Report the changes to a swarm that do not fail a drill: rotated credentials, and settings that a rebuild lost."""
+"""Report a swarm's rotated credentials, and the settings that a rebuild lost."""
 
 from collections.abc import Collection, Iterator, Mapping
 from ipaddress import ip_address, ip_network
@@ -54,7 +54,7 @@ def describe_rotations(before: ClusterState, after: ClusterState) -> Iterator[Me
 
 
 def find_lost_settings(baseline: Baseline, now: Observation) -> Iterator[Reason]:
-    """Warn of the settings that a rebuild lost, and that no update can bring back."""
+    """Yield the settings that a rebuild lost, and that no update can bring back."""
     before, after = baseline.seen.state, now.state
     if baseline.same_ids or before is None or after is None:  # with the same ids, they are compared and fail
         return
@@ -63,8 +63,8 @@ def find_lost_settings(baseline: Baseline, now: Observation) -> Iterator[Reason]
     yield from _find_changed_addresses(baseline, now)
 
 
-def _warn(text: Message, advice: Message, machine: str = "") -> Reason:
-    return Reason(Cause.SETTING_LOST, text, machine, evidence=(text,), specific_advice=advice)
+def _report(subject: str, text: Message, advice: Message, machine: str = "") -> Reason:
+    return Reason(Cause.SETTING_LOST, text, machine, evidence=(text,), subject=subject, specific_advice=advice)
 
 
 def _find_lost_init_options(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[Reason]:
@@ -75,7 +75,7 @@ def _find_lost_init_options(old: Mapping[str, Any], new: Mapping[str, Any]) -> I
         "Only a new swarm can be given this setting. Add `{options}` to `docker swarm init`.", options=options
     )
     for name in lost:
-        yield _warn(Difference("cluster", name, old[name], new.get(name)).describe(), advice)
+        yield _report(f"cluster {name}", Difference("cluster", name, old[name], new.get(name)).describe(), advice)
 
 
 def _find_lost_subnets(before: ClusterState, after: ClusterState, pinned: Collection[str]) -> Iterator[Reason]:
@@ -90,7 +90,8 @@ def _find_lost_subnets(before: ClusterState, after: ClusterState, pinned: Collec
                 "`--subnet`, or `ipam` in the Compose file.",
                 network=network.name,
             )
-            yield _warn(Difference(str(network), "IPAM.Config", old, new).describe(), advice)
+            difference = Difference(str(network), "IPAM.Config", old, new)
+            yield _report(f"network {network.name}", difference.describe(), advice)
 
 
 def _was_chosen(config: Mapping[str, str], cluster: Mapping[str, Any]) -> bool:
@@ -118,4 +119,4 @@ def _find_changed_addresses(baseline: Baseline, now: Observation) -> Iterator[Re
                 "A manager keeps the address with which it created or joined the swarm. Pass the one that other nodes "
                 "must use: `--advertise-addr $ADDRESS`."
             )
-            yield _warn(text, advice, name)
+            yield _report(f"node {name}", text, advice, name)

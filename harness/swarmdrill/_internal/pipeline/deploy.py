@@ -39,6 +39,7 @@ from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
 from swarmdrill._internal.pipeline.monitoring.canary import CANARY, CanaryObjects
 from swarmdrill._internal.pipeline.monitoring.monitor import DRILL_LABEL
 from swarmdrill._internal.pipeline.recovery import create_observer, record_baseline, wait_until_deployed
+from swarmdrill._internal.request.accept_rules import with_stack_prefixes
 from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
 from swarmdrill._internal.request.drill_file import DisasterName
 from swarmdrill._internal.request.stacks.substitutes import STAND_IN_IMAGE
@@ -154,7 +155,8 @@ def _seed_and_watch_tasks(
     """
     context = deployment.context
     stable_for = context.spec.judge.stable_for or 0
-    wait = partial(wait_until_deployed, observer, cannot_start, stable_for, watched=set())
+    may_fail = with_stack_prefixes(context.spec.judge.allow_failing, context.request.stacks)
+    wait = partial(wait_until_deployed, observer, cannot_start, stable_for, watched=set(), may_fail=may_fail)
     trusts_health_checks = context.declared.lists_data or bool(context.spec.data.seed)
     wait_until_ready = partial(wait, trusts_health_checks=trusts_health_checks and not stable_for)
     with ageing:  # it ends before the seed, so that no step of the user's sees it

@@ -1,36 +1,17 @@
-"""Refuse a deployment on which the drill could prove nothing, or could not run the user's commands."""
+"""Refuse a deployment that cannot run the user's commands, and show the task errors behind a refusal."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.execution.service_steps import NO_SHELL
-from swarmdrill._internal.judge.attribution import timeout_finding
-from swarmdrill._internal.judge.observation import Observation
-from swarmdrill._internal.judge.services import fails_to_start, never_ran, task_error
+from swarmdrill._internal.judge.services import fails_to_start, task_error
 from swarmdrill._internal.lab.workload.services import list_task_containers
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import DrillContext
 from swarmdrill._internal.request.drill_file import Drill
 from swarmdrill._internal.request.stacks.resolved import KeyPath
-
-
-def require_running_service(context: DrillContext, baseline: Observation) -> None:
-    """Raise UsageProblem if none of the user's services ever ran, or LabBroken if the lab explains that."""
-    services = {name: each for name, each in (baseline.services or {}).items() if name != context.probe_service.name}
-    if any((each.running or each.completed) and not never_ran(each) for each in services.values()):
-        return
-    errors = [
-        message("{name}: {why}", name=name, why=task_error(each) or message("no task is stable yet"))
-        for name, each in sorted(services.items())
-        if never_ran(each)
-    ]
-    if errors:
-        require_healthy_lab(context.cluster, reasons=[timeout_finding(each) for each in errors])
-        text = message("No service ran even before the backup, so there is nothing to test: {errors:;}", errors=errors)
-        raise UsageProblem(text)
 
 
 @contextmanager

@@ -105,7 +105,8 @@ def wait_for_services(
             for name, each in observation.services.items()
             if not has_started(name, each) and not is_crash_looping(each)
         ]
-        if any(map(cannot_start, observation.services.values())):
+        pending = [service for name, service in observation.services.items() if not has_started(name, service)]
+        if any(map(cannot_start, pending)):
             return Never(join_messages(pending_reasons))
         return NotYet(join_messages(pending_reasons)) if pending_reasons else Done(None)
 
@@ -119,11 +120,12 @@ def wait_until_deployed(
     *,
     trusts_health_checks: bool = False,
     watched: set[str] | None = None,
+    may_fail: Collection[str] = (),
 ) -> bool:
     """Wait until every service is stable or has finished. Raises ConditionNotMet if one cannot start.
 
     `is_permanent` says whether a task error rules out a start. Tasks must stay up for `stable_for` seconds.
-    A service that crashes from the start is later reported as not checked.
+    The wait ends for a service that keeps crashing, and for one in `may_fail` at its first failure.
     With `trusts_health_checks`, servers whose health checks pass need not be stable yet. Returns whether all are.
     Services that prove stable are added to `watched`. In a later call, their new tasks only have to start.
     """
@@ -134,6 +136,8 @@ def wait_until_deployed(
         return not is_deployed(service) and is_permanent(service.error) and len(service.running) < service.wanted
 
     def is_stable(name: str, service: Service) -> bool:
+        if name in may_fail and not service.running and (service.crashed or cannot_start(service)):
+            return True
         if name in watched_before and len(stable_tasks(service, STABLE_SECONDS)) >= service.wanted:
             return True
         return is_deployed(service, 0 if name == PROBE_SERVICE else stable_for)  # swarmdrill's own service is exempt

@@ -1,10 +1,14 @@
-"""Interpret `judge.accept` in drill.yaml. Each `KIND/NAME FIELD` entry names a field that a procedure may change."""
+"""Interpret the `judge` section of drill.yaml, which names what a drill may do without.
+
+In `judge.accept`, `KIND/NAME FIELD` names a field that a procedure may change, and `FINDING [NAME]` a loss.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.volatile import IgnoredField
+from swarmdrill._internal.request.accept_entries import is_loss_entry
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.drill_file import Drill, LoadedDrill
 
@@ -41,18 +45,42 @@ def _parse_entry(entry: str) -> tuple[str, str, str]:
     return kind, name, _SHORT_PATHS.get(path, path)
 
 
+def _list_field_entries(drill: Drill) -> dict[int, str]:
+    """Return the entries that name a field, by their position."""
+    return {number: entry for number, entry in enumerate(drill.judge.accept) if not is_loss_entry(entry)}
+
+
+def accepted_losses(drill: Drill) -> set[str]:
+    """Return the entries that name a loss, in every spelling that a finding may have."""
+    stacks = [stack.name for stack in drill.all_stacks]
+    accepted: set[str] = set()
+    for entry in filter(is_loss_entry, drill.judge.accept):
+        finding, _, subject = entry.strip().partition(" ")
+        if subject:
+            accepted.update(f"{finding} {name}" for name in with_stack_prefixes([subject.strip()], stacks))
+        else:
+            accepted.add(finding)
+    return accepted
+
+
+def with_stack_prefixes(names: Collection[str], stacks: Collection[str]) -> set[str]:
+    """Return each name as it is, and with each stack's prefix, which a drill file may omit."""
+    return {*names, *(f"{stack}_{name}" for stack in stacks for name in names)}
+
+
 def accepted_fields(drill: Drill, stacks: Collection[str]) -> tuple[IgnoredField, ...]:
     """Return the fields to leave out of comparisons. An object's name may lack its stack's prefix."""
     return tuple(
         IgnoredField(kind, path, "is listed in judge.accept", prefix + name)
-        for kind, name, path in map(_parse_entry, drill.judge.accept)
+        for kind, name, path in map(_parse_entry, _list_field_entries(drill).values())
         for prefix in ("", *(f"{each}_" for each in stacks if name))  # the cluster has no name
     )
 
 
 def accepted_changes(drill: Drill) -> Iterator[NotChecked]:
     """Yield each accepted field for the certificate's list of what the drill did not check."""
-    return (NotChecked(each, message("judge.accept allows it to change")) for each in drill.judge.accept)
+    for entry in _list_field_entries(drill).values():
+        yield NotChecked(entry, message("judge.accept allows it to change"))
 
 
 def find_accept_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
@@ -61,7 +89,12 @@ def find_accept_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
     services |= {f"{stack_name}_{service}" for stack_name, stack in stacks.items() for service in stack.services}
     # Setup steps, or a stack that could not be read, may add services that are unknown here.
     knows_all_services = not drill.spec.has_setup_steps and len(stacks) == len(drill.spec.all_stacks)
-    for number, (kind, name, path) in enumerate(map(_parse_entry, drill.spec.judge.accept)):
+    for number, name in enumerate(drill.spec.judge.allow_failing):
+        if knows_all_services and name not in services:
+            text = message("There is no service {name}. Choose from {names:,}.", name=name, names=sorted(services))
+            yield drill.file.error_at(("judge", "allow_failing", number), text).message
+    for number, entry in _list_field_entries(drill.spec).items():
+        kind, name, path = _parse_entry(entry)
         if kind == "service" and knows_all_services and name not in services:
             text = message("There is no service {name}. Choose from {names:,}.", name=name, names=sorted(services))
         elif not path[0].isupper():  # the Engine API's field names are capitalized
@@ -73,7 +106,8 @@ def find_accept_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
 
 def find_unknown_fields(drill: LoadedDrill) -> Iterator[Message]:
     """Warn of each entry whose field does not exist, and which therefore accepts nothing."""
-    for number, (kind, _, path) in enumerate(map(_parse_entry, drill.spec.judge.accept)):
+    for number, entry in _list_field_entries(drill.spec).items():
+        kind, _, path = _parse_entry(entry)
         if path[0].isupper() and not _may_exist(kind, path):  # `find_accept_errors` refuses the others
             text = message(
                 "A {kind} has no field {name}, so this entry accepts nothing. Copy the field's path from the finding.",

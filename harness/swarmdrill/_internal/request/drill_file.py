@@ -623,9 +623,13 @@ class JudgeSection(_Section):
     stable_for: fields.Duration | None = None
     """The time that a task must stay up to count as stable. The default is 10 s after a restore or an upgrade, and 2 s
     after a backup. You can only raise it: do so for services that take longer to crash, and for slow one-shot tasks."""
+    allow_failing: list[fields.Text] = []
+    """[Services that are expected to fail](docs/drills.md#a-service-that-never-runs) in the lab. Without this, a
+    service that never runs stops `certify` and `upgrade`, and keeps `verify --drill` from passing."""
     accept: list[Annotated[str, AfterValidator(validate_accept_entry)]] = []
     """Fields that the procedure may change, such as `service/dump replicas`. A field is `replicas`, `labels`, or a path
-    as a finding prints it, such as `Mounts[0].Source` or `Env.SITE_URL`. The swarm's own fields belong to `cluster`."""
+    as a finding prints it, such as `Mounts[0].Source` or `Env.SITE_URL`. The swarm's own fields belong to `cluster`.
+    An entry can also [accept a loss](docs/drills.md#accept-a-loss), as in `directory-missing uploads`."""
 
 
 class Targets(_Section):

@@ -23,6 +23,7 @@ from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState, NodeCopy, Store
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.observation import Baseline, Observation
+from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
 
 WEB, PLACE = frozenset({"web"}), ("files", "node")
@@ -73,6 +74,7 @@ def restore(tmp_path):
         now = Observation({}, data=DataState((replace(copy, files={"node": tuple(paths)}),), control=control))
         checkpoint = Checkpoint("restore", Baseline(Observation({}), data=data), now, (check_id(check_data),))
         reasons = [*checkpoint.assess().failures, *find_unproven_data([checkpoint]), *find_data_warnings([checkpoint])]
+        reasons += find_partial_losses([checkpoint])
         assert "photos" not in Recording((checkpoint,)).dump() + "".join(each.text for each in reasons)
         return SimpleNamespace(
             reasons=[each.id for each in reasons],

@@ -18,7 +18,7 @@ from swarmdrill._internal.commands.certify.certificate.document import Certifica
 from swarmdrill._internal.commands.certify.faults.outcome import FaultFinding, FaultReport, TrialResult
 from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
-from swarmdrill._internal.judge.reasons import Cause, DrillVerdict
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.results import NEVER_COMPARED, Coverage, CoverageRow, NotChecked
 from swarmdrill._internal.pipeline.outcome import (
     Costs,
@@ -341,15 +341,12 @@ def test_pass_quotes_one_error_and_the_page_has_all(make_certificate: MakeCertif
 
 
 @pytest.mark.parametrize("under_faults", [False, True])
-def test_every_headline_names_stores_from_different_moments(
-    make_certificate: MakeCertificate, under_faults: bool
-) -> None:
-    warning = finding(Cause.STORES_OUT_OF_STEP, "5 files are newer")
+def test_an_accepted_loss_is_shown(make_certificate: MakeCertificate, under_faults: bool) -> None:
+    warning = replace(finding(Cause.STORES_OUT_OF_STEP, "5 files are newer"), severity=Severity.WARNING)
     certificate = make_certificate(replace(COLD_BACKUP, reasons=[warning]))
     if under_faults:
         report = FaultReport(DrillVerdict.RESTORES, DISASTER, warnings=[FaultFinding(warning.id, warning.text)])
         certificate = replace(certificate, reasons=(), faults=report)
-    assert ["restores (stores from different moments)" in each for each in headlines(certificate)] == [True] * 3
     assert "  Warn  5 files are newer [stores-out-of-step]" in format_certificate(certificate, REPORTS)
 
 

@@ -251,10 +251,12 @@ def test_only_corruption_fails_an_unlisted_database(drill, reading, result):
     assert drill.run(data=UNLISTED, strict=True) == result
 
 
-@pytest.mark.parametrize(("data", "verdict"), [({}, FAIL), (UNLISTED, PASS)])
-def test_the_last_change_fails(drill, data, verdict):
+@pytest.mark.parametrize(
+    ("data", "accepted", "verdict"), [({}, [], FAIL), (UNLISTED, [], FAIL), (UNLISTED, ["change-failed"], PASS)]
+)
+def test_the_last_change_fails(drill, data, accepted, verdict):
     drill.project.when(AFTER_RESTORE, lambda: drill.project.handlers.add("add-order", refuse))
-    assert drill.run(data=data) == [verdict, "change-failed"]
+    assert drill.run(data=data, judge={"accept": accepted}) == [verdict, "change-failed"]
 
 
 @pytest.mark.parametrize(("restore", "result"), [(RESTORE, [PASS]), ({"run": "true"}, [FAIL, "database-differs"])])

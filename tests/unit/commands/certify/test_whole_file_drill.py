@@ -390,7 +390,7 @@ def test_backup_is_searched_only_for_the_files_that_a_restore_lost(drill, monkey
 
 @pytest.mark.parametrize(
     ("names", "expected"),
-    [("clear copy", PASS), ("copy", [*PASS, "newer-data-left"]), ("", [LOSS, "data-missing"])],
+    [("clear copy", PASS), ("copy", [LOSS, "newer-data-left"]), ("", [LOSS, "data-missing"])],
 )
 def test_restore_over_damaged_files(drill, names, expected):
     steps = {"clear": drill.step(lambda: drill.daemon.files.remove(f"{drill.root}/*")), "copy": drill.restore}
@@ -406,5 +406,7 @@ def test_data_of_a_service_that_never_ran_is_not_proven(drill, mounts, expected)
         return replace(service, running=(), crashed=(crash, crash)) if spec["Name"] == "app_worker" else service
 
     drill.project.patch.setattr(TaskReader, "summarize_service", with_crashes)
-    assert drill.run(services={"worker": DATABASE | {"volumes": mounts}}) == expected
+    assert (
+        drill.run(services={"worker": DATABASE | {"volumes": mounts}}, judge={"allow_failing": ["worker"]}) == expected
+    )
     assert ("app_worker, which never ran" in drill.findings) is bool(mounts)

@@ -12,6 +12,7 @@ from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.judge.observation import Observation, Service, TaskRun
 from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.request.compose_file import Adaptation
+from swarmdrill._internal.request.drill_file import JudgeSection
 
 SHORT, LONG = TaskRun("a", "1", "manager1", 2), TaskRun("b", "1", "manager1", 30)
 CRASHING = Service("replicated", 1, running=(SHORT,), crashed=(SHORT, SHORT), error="non-zero exit (1)")
@@ -19,12 +20,13 @@ CRASHING = Service("replicated", 1, running=(SHORT,), crashed=(SHORT, SHORT), er
 
 @pytest.fixture(autouse=True)
 def healthy_lab(monkeypatch):
-    monkeypatch.setattr(failing_services, "require_healthy_lab", lambda *_, **__: None)
+    monkeypatch.setattr("swarmdrill._internal.pipeline.failing_services.require_healthy_lab", lambda *_, **__: None)
 
 
-def assumptions_for(service, allow_failing=(), stand_ins=()):
+def assumptions_for(service, allow_failing=(), stand_ins=(), in_drill=()):
     stack = SimpleNamespace(adaptation=Adaptation(stand_ins=frozenset(stand_ins)))
     context = SimpleNamespace(request=SimpleNamespace(stacks={"app": stack}), cluster=None)
+    context.spec = SimpleNamespace(judge=JudgeSection(allow_failing=[*in_drill]))
     deployment = Deployment(context, Observation({}, services={"app_worker": service}))
     results = UpgradeResults(UpgradePlan(UpgradeRequest((), (), allow_failing=allow_failing), SwarmSize(1, 0, 1)))
     errors = failing_services.find_startup_errors(deployment, is_swarm_copy=False)
@@ -40,9 +42,8 @@ def test_failing_service_is_refused_with_its_error(allow_failing):
 
 @pytest.mark.parametrize("name", ["worker", "app_worker"])
 def test_excused_service_becomes_an_assumption(name):
-    assert assumptions_for(CRASHING, (name,)) == [
-        "assumes that app_worker survives the upgrade; it never ran in the lab: non-zero exit (1)"
-    ]
+    expected = ["assumes that app_worker survives the upgrade; it never ran in the lab: non-zero exit (1)"]
+    assert assumptions_for(CRASHING, (name,)) == assumptions_for(CRASHING, in_drill=[name]) == expected
 
 
 def test_stand_in_needs_no_excuse():

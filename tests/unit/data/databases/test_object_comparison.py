@@ -14,6 +14,7 @@ from swarmdrill._internal.judge.database_model import Database
 from swarmdrill._internal.judge.database_objects import (
     describe_changed_objects,
     explain_doubt,
+    find_lost_details,
     find_warnings,
     list_not_compared,
 )
@@ -44,10 +45,12 @@ def read(state="same", version="15", ignore=(), level=("position", 10)):
 def judge(window, current, older=()):
     contents = compare_objects(window, older, current)
     warnings = find_warnings(DATABASE, contents.objects, is_damaged=False)
+    losses = find_lost_details(DATABASE, contents.objects, is_damaged=False)
     return [
         *(f"missing: {name}" for name in contents.missing),
         *(f"returned: {name}" for name in contents.returned),
         *describe_changed_objects(contents),
+        *(f"lost: {text}" for loss in losses for text in loss.evidence),
         *(f"warning: {text}" for each in warnings for text in each.evidence),
         *(each.why for each in list_not_compared(DATABASE, contents.objects)),
         *(["not proven"] if explain_doubt(contents) else []),
@@ -74,7 +77,7 @@ def test_every_object_is_counted_once_and_no_difference_is_silent(ignore):
         ("same", "exact", "17", [f"{VIEW} differs in: exact"]),
         ("same", "printed", "15", [f"{VIEW} differs in: printed"]),
         ("same", "printed", "17", ["15 and 17 print their definitions differently"]),
-        ("same", "minor", "15", [f"warning: {VIEW} differs in: minor"]),
+        ("same", "minor", "15", [f"lost: {VIEW} differs in: minor"]),
         ("printed", "exact", "15", [f"{VIEW} differs in: exact"]),
         ("absent", "absent", "15", ["They were created, altered or dropped during the backup"]),
         ("locked", "absent", "15", ["not proven"]),
@@ -96,9 +99,9 @@ def test_dropped_object_must_not_return():
         ("position", 10, []),
         ("position", 9, [f"{VIEW} was set back, and will repeat its values"]),
         ("next-id", 9, [f"warning: {VIEW} may reuse the ids of deleted rows"]),
-        ("history", 0, [f"warning: {VIEW} has lost earlier versions of its rows"]),
+        ("history", 0, [f"lost: {VIEW} has lost earlier versions of its rows"]),
         ("float-digits", 9, []),
-        ("float-digits", 1, [f"warning: {VIEW} has its FLOAT values rounded to six digits"]),
+        ("float-digits", 1, [f"lost: {VIEW} has its FLOAT values rounded to six digits"]),
         ("indexed-share", 0, [f"{VIEW} lacks most of its rows in its full-text index"]),
     ],
 )

@@ -53,11 +53,12 @@ from swarmdrill._internal.pipeline.advice.diagnosis import read_commands
 from swarmdrill._internal.pipeline.advice.faults import add_fault_advice, add_faultless_advice
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
 from swarmdrill._internal.pipeline.deploy import deploy_workload
-from swarmdrill._internal.pipeline.deployed_checks import require_running_service
+from swarmdrill._internal.pipeline.failing_services import require_running_services
 from swarmdrill._internal.pipeline.history import add_snapshot
 from swarmdrill._internal.pipeline.proof_rule import assess_proof
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 from swarmdrill._internal.preflight.share_checks import describe_storage
+from swarmdrill._internal.request.accept_rules import accepted_losses
 from swarmdrill._internal.request.drill_file import Disaster, DisasterName
 from swarmdrill._internal.request.faults import includes_all
 from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
@@ -89,7 +90,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     try:
         deployment = deploy_workload(context, disaster=disaster)
         with servers.attribute_errors_to_failed_servers(cluster):
-            require_running_service(context, deployment.baseline)
+            require_running_services(deployment)
             drill = _FaultDrill(deployment, disaster)
             drill.run()
         network.describe_blocked_connections(cluster.lab, request.stacks)  # raises LabBroken if the firewall was off
@@ -114,11 +115,11 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     missing_proof, untested = assess_proof(context.declared, [final] if final else [], compared)
     if context.spec.data.traffic and not request.disasters:
         assumptions += (message("assumes that the traffic works after a restore; a run without --fault tests that"),)
-    judgement = judge_faults(recording)
+    judgement = judge_faults(recording, accepted_losses(context.spec))
     is_untested = _are_chosen_by_name(request.faults) and all(each.skipped for each in trials)
     if is_untested and judgement.verdict is DrillVerdict.RESTORES:
         recording = replace(recording, doubts=(message("None of the requested faults applies to this drill"),))
-        judgement = judge_faults(recording)
+        judgement = judge_faults(recording, accepted_losses(context.spec))
     if judgement.verdict is not DrillVerdict.RESTORES:
         judgement = _add_advice(judgement, recording, context, disaster.value)
     else:

@@ -33,6 +33,7 @@ from swarmdrill._internal.judge.database_results import (
     summarize_databases,
 )
 from swarmdrill._internal.judge.network_paths import list_working_load_balancers
+from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS, downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import (
@@ -57,8 +58,8 @@ from swarmdrill._internal.pipeline.context import Deployment, DrillContext, Dril
 from swarmdrill._internal.pipeline.control.lab_copy import take_lab_copy
 from swarmdrill._internal.pipeline.control.request import ControlRequest, NoValidControl, judge_by_control
 from swarmdrill._internal.pipeline.deploy import deploy_workload
-from swarmdrill._internal.pipeline.deployed_checks import require_running_service
 from swarmdrill._internal.pipeline.disasters import DisasterTarget, cause_disaster
+from swarmdrill._internal.pipeline.failing_services import require_running_services
 from swarmdrill._internal.pipeline.history import add_snapshot
 from swarmdrill._internal.pipeline.next_start import add_next_start
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
@@ -67,7 +68,7 @@ from swarmdrill._internal.pipeline.recovery import list_not_checked
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 from swarmdrill._internal.pipeline.task_stops import checking_task_stops
 from swarmdrill._internal.preflight.share_checks import describe_storage
-from swarmdrill._internal.request.accept_rules import accepted_changes
+from swarmdrill._internal.request.accept_rules import accepted_changes, accepted_losses
 from swarmdrill._internal.request.disaster_traits import DataImpact, traits_of
 from swarmdrill._internal.request.drill_file import DisasterName
 from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
@@ -128,7 +129,7 @@ def run_drill(
             disaster=disaster,
         )
         with servers.attribute_errors_to_failed_servers(cluster):
-            require_running_service(context, progress.deployment.baseline)
+            require_running_services(progress.deployment)
             has_leader = _run_both_backups(progress.deployment)
             context.journal.findings[:] = [replace(each, at_fault="backup") for each in context.journal.findings]
             if has_leader:
@@ -445,6 +446,7 @@ def _build_outcome(
     findings = [*downgrade_disproved_findings(journal.findings, checkpoints)]  # all findings, some downgraded
     findings += [*find_unlisted_damage(checkpoints), *unproven]
     findings += find_data_warnings(checkpoints)
+    findings += find_partial_losses(checkpoints, accepted_losses(context.spec))
     if any(each.cause is not Cause.TARGET_MISSED for each in without_warnings(findings)):
         require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)
     health = _read_health(context, findings, engine_activity)

@@ -37,6 +37,7 @@ from swarmdrill._internal.judge.consequences import can_lead_to
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_warnings import find_data_warnings, find_failed_traffic
+from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.proof import list_refusals
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.wording import collect_advice
@@ -255,7 +256,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         missing_proof=list(notes.missing_proof),
         tasks=notes.tasks,
         stopped_step=results.stop.step_title if results.stop else "",
-        warnings=[*_find_moves_from_data(results), *dict.fromkeys(_find_rollback_warnings(results))],
+        warnings=[*_find_moves_from_data(results), *dict.fromkeys(_find_rollback_warnings(results, decision.verdict))],
     )
 
 
@@ -274,11 +275,13 @@ def _find_moves_from_data(results: UpgradeResults) -> Iterator[Message]:
         yield from left_data.failures.values()
 
 
-def _find_rollback_warnings(results: UpgradeResults) -> Iterator[Message]:
+def _find_rollback_warnings(results: UpgradeResults, verdict: Decision) -> Iterator[Message]:
     for checkpoint in results.notes.checkpoints:
         if checkpoint.baseline.data.restore_has_begun:
             traffic = [*find_failed_traffic([checkpoint])]  # reported as missing proof
             yield from (each.text for each in find_data_warnings([checkpoint]) if each not in traffic)
+            if verdict is not Decision.NO_GO:  # so the drill has accepted these
+                yield from (loss.text for loss in find_partial_losses([checkpoint]))
 
 
 def _find_coverage_gaps(results: UpgradeResults) -> Iterator[Message]:

@@ -1,15 +1,12 @@
 """Refuse to rehearse with a service that fails before the upgrade, because a GO would say nothing about it."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 
-from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.job import UpgradeResults
 from swarmdrill._internal.commands.upgrade.restored.specs import image_name
-from swarmdrill._internal.execution.health import require_healthy_lab
-from swarmdrill._internal.judge.attribution import timeout_finding
-from swarmdrill._internal.judge.services import fails_to_start, task_error
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
+from swarmdrill._internal.pipeline import failing_services
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 
 
@@ -20,27 +17,19 @@ def find_startup_errors(deployment: Deployment, *, is_swarm_copy: bool) -> dict[
         objects = deployment.baseline.state.objects_with_prefix("service/")
         stand_ins = {each.name for each in objects if image_name(each.fields) == WORKLOAD_IMAGE}
         services = {name: each for name, each in services.items() if each.wanted and name not in stand_ins}
-    no_error = message("no task is stable yet")
-    return {name: task_error(each) or no_error for name, each in services.items() if fails_to_start(each)}
+    return failing_services.read_startup_errors(services)
 
 
 def require_excused(context: DrillContext, results: UpgradeResults, errors: Mapping[str, str]) -> None:
     """Record an assumption for each failing service. `errors` has their task errors.
 
-    Raises UsageProblem unless `--allow-failing` names them all, or LabBroken if the lab explains their failure.
+    Raises UsageProblem unless `--allow-failing` or the drill names them all, or LabBroken if the lab is at fault.
     """
-    excused = _full_names(results.plan.request.allow_failing, context.request.stacks)
-    if refusals := [_describe_refusal(name, why) for name, why in errors.items() if name not in excused]:
-        require_healthy_lab(context.cluster, reasons=[timeout_finding(each) for each in refusals])
-        raise UsageProblem(message("{lines:lines}", lines=refusals))
+    failing_services.require_excused(context, errors, _describe_refusal, results.plan.request.allow_failing)
     results.notes.assumptions += [
         message("assumes that {service} survives the upgrade; it never ran in the lab: {why}", service=name, why=why)
         for name, why in errors.items()
     ]
-
-
-def _full_names(services: Collection[str], stacks: Collection[str]) -> set[str]:
-    return {*services, *(f"{stack}_{service}" for stack in stacks for service in services)}
 
 
 def _describe_refusal(service: str, why: str) -> Message:

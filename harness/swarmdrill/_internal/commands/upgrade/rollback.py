@@ -20,6 +20,7 @@ from swarmdrill._internal.commands.upgrade.rollback_impact import describe_outag
 from swarmdrill._internal.execution.roles import current_leader
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
 from swarmdrill._internal.judge.objects import with_credentials_of
+from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
 from swarmdrill._internal.observe.engine_state import dockerd_pids
 from swarmdrill._internal.observe.state import ClusterState
@@ -32,6 +33,7 @@ from swarmdrill._internal.pipeline.history import add_snapshot
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.pipeline.restore_stage import RestorePoint, read_restore_point, run_restore
 from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed, require_step_needs_met
+from swarmdrill._internal.request.accept_rules import accepted_losses
 from swarmdrill._internal.request.drill_file import Disaster
 
 Problems = Sequence[Reason]
@@ -183,7 +185,8 @@ class RollbackTester:
         context.repeat_traffic()
         losses = judge_by_control(self._deployment, request) if request else []
         self._check_seconds = time.time() - began
-        return rollback_failures(losses)
+        partial_losses = find_partial_losses(context.journal.checkpoints[-1:], accepted_losses(context.spec))
+        return rollback_failures([*losses, *partial_losses])
 
     def _run_and_record(self, method: RollbackMethod, step_number: int, action: Callable[[], Problems]) -> bool:
         started_at, self._check_seconds = time.time(), 0.0

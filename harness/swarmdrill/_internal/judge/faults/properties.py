@@ -21,7 +21,8 @@ from swarmdrill._internal.judge.failing_tasks import MISSING_IMAGE_ADVICE, TASK_
 from swarmdrill._internal.judge.faults import runs
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
-from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
+from swarmdrill._internal.judge.partial_losses import find_partial_losses
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict, without_warnings
 from swarmdrill._internal.judge.recording import Checkpoint
 
 _NO_DESTINATION = message("The drill has no keep path or server, so the backup's files are unknown")
@@ -283,7 +284,7 @@ def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
     return JudgedTrial(trial, results, tuple(dict.fromkeys(doubts)))
 
 
-def judge_faults(recording: FaultRecording) -> FaultJudgement:
+def judge_faults(recording: FaultRecording, accepted_losses: Collection[str] = ()) -> FaultJudgement:
     """Judge every trial, and the backups and restores without a fault that they rely on."""
     # A failure of the first backups ends the drill. If the recording has doubts, the lab may be at fault: ignore it.
     first_backups = () if recording.doubts else recording.first_backups
@@ -302,7 +303,11 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     checkpoints = [final_data] if final_data else []
     unproven = tuple(each.subject for each in find_unproven_data(checkpoints))
     not_exercised = tuple(_list_unexercised_data(final_data))
-    warnings = (*find_data_warnings(checkpoints), *_list_start_warnings(recording))
+    losses = find_partial_losses(checkpoints, accepted_losses)
+    if after_faults == _HOLDS:  # otherwise a failure says more, or the lab is in doubt
+        failures += without_warnings(losses)
+    accepted = [loss for loss in losses if loss.allowed]
+    warnings = (*find_data_warnings(checkpoints), *accepted, *_list_start_warnings(recording))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven, warnings)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())
     if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):  # RESTORES is a pass

@@ -16,7 +16,7 @@ from swarmdrill._internal.judge.databases import DatabaseComparison, compare_dat
 from swarmdrill._internal.judge.later_changes import list_excesses
 from swarmdrill._internal.judge.moments import Fate
 from swarmdrill._internal.judge.provenance import BACKUP_FLAWS
-from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
+from swarmdrill._internal.judge.reasons import ACCEPTABLE_LOSSES, Cause, Reason, without_warnings
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.restored_part import RestoredPart
 from swarmdrill._internal.pipeline.advice.emptied_tables import (
@@ -75,7 +75,8 @@ def add_advice(
 
     `commands` come from `read_commands`. `entries` are those of `data.databases`, by the database's name.
     """
-    failures = without_warnings(findings)
+    # A partial loss has its own advice, and shows no mistake that explains another failure.
+    failures = [failure for failure in without_warnings(findings) if failure.cause not in ACCEPTABLE_LOSSES]
     databases = [each for last in checkpoints[-1:] for each in compare_databases(last.baseline, last.observation)]
     parts = [each for last in checkpoints[-1:] for each in list_restored_parts(last.baseline, last.observation)]
     printed = "\n".join(_list_errors(runs))

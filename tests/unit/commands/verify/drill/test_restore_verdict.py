@@ -49,7 +49,7 @@ WAITING_TO_START = replace(DOWN, scheduled=1)  # the managers still intend to ru
 MUST_RUN = ExpectedService()
 MAY_EXIT = ExpectedService(may_exit=True)
 NO_IMAGE = message("no image")  # something that the lab could not provide
-LACKS_IMAGE = ExpectedService(lacks=NO_IMAGE)
+LACKS_IMAGE = ExpectedService(lacks=NO_IMAGE, may_fail=True)
 COMPLETED_EARLIER = replace(MAY_EXIT, has_completed=True)  # the managers list an old task that exited 0
 
 
@@ -106,8 +106,11 @@ EXITING_SERVICE_CASES = [
 ]
 # A limitation can explain a service that is down or a query that exits with an error, but not wrong or missing data.
 LIMITED_LAB_CASES = [
-    # A service that the lab cannot run is skipped. If it has data, that data then remains unchecked.
-    case("service without its image is skipped", "good", service=DOWN, expected=LACKS_IMAGE),
+    # A service that the lab cannot run needs an excuse. If it has data, that data then remains unchecked.
+    case("service without its image", "unknown", service=DOWN, expected=replace(LACKS_IMAGE, may_fail=False)),
+    case("excused service without its image", "good", service=DOWN, expected=LACKS_IMAGE),
+    case("excused service is down", "good", service=DOWN, expected=ExpectedService(may_fail=True)),
+    case("no image and no replicas", "good", service=DOWN, expected=ExpectedService(False, lacks=NO_IMAGE)),
     case("skipped service has a volume", "unknown", service=DOWN, expected=LACKS_IMAGE, volume="no-task"),
     case("skipped service has a query", "unknown", service=DOWN, expected=LACKS_IMAGE, query="no-task"),
     case("limited lab, service is down", "unknown not-serving", service=DOWN, limitations=[NO_IMAGE]),

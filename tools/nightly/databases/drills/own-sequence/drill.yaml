@@ -22,4 +22,5 @@ restore:
     run: |
       until db=$(docker ps -qf name=app_db -f health=healthy) && [ -n "$db" ]; do sleep 1; done
       cat /srv/backup/db.sql | docker exec -i $db psql -q -v ON_ERROR_STOP=1
+judge: {accept: [database-detail-lost db]}
 disasters: [volumes-lost]

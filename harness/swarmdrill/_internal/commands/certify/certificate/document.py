@@ -184,14 +184,10 @@ class Certificate:
 
     @property
     def gaps(self) -> list[Message]:
-        """The requested parts that did not run, and stores that may disagree. Every headline has them."""
+        """The requested parts that did not run or no longer work. Every headline has them."""
         never_ran = {name for result in self.disasters for name in result.never_ran}
         never_ran.update(self.faults.never_ran if self.faults else ())
         gaps = [message("never ran: {names:,}", names=sorted(never_ran))] if never_ran else []
-        ids = {each.id for each in self.reasons}
-        ids.update(each.id for each in (self.faults.warnings if self.faults else ()))
-        if Cause.DATA_LEFT in ids:
-            gaps.append(message("newer data left in place"))
         if steps := sorted({each.subject for each in self.reasons if each.id == Cause.TRAFFIC_FAILED}):
             gaps.append(message("no longer works: {names:,}", names=steps))
         found = [(each.id, each.text) for each in self.reasons]
@@ -199,8 +195,6 @@ class Certificate:
         if self.verdict is DrillVerdict.RESTORES:  # otherwise it is a failure, or less important than one
             for text in dict.fromkeys(text for id_, text in found if id_ == Cause.WRONG_ADDRESS):
                 gaps.append(message("{why}: give it that address, or build a new swarm", why=text))
-        if Cause.STORES_OUT_OF_STEP in ids:
-            gaps.append(message("stores from different moments"))
         return [*gaps, *count_unchecked(self.faults)] if self.faults else gaps
 
 

@@ -23,6 +23,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.monitoring import exec_probe, probe_counts
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
+from swarmdrill._internal.request.accept_rules import with_stack_prefixes
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.drill_file import Probe
 from swarmdrill._internal.request.stacks.resolved import Model, section
@@ -131,7 +132,9 @@ class RealBackupObserver(Observer):
         tasks = [each for each in self._tasks if each["ServiceID"] == service["ID"]]
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
+        may_fail = with_stack_prefixes(self._request.drill.spec.judge.allow_failing, self._request.stacks)
         return ExpectedService(
+            may_fail=spec["Name"] in may_fail,
             has_replicas=section(model, "deploy").get("replicas") != 0,
             may_exit=not is_server,  # without a health check or a port, it may be a one-off job
             lacks=self._describe_blocker(spec, (observation.services or {})[spec["Name"]]),
