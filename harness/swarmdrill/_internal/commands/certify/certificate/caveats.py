@@ -36,9 +36,11 @@ def caveat_rows(certificate: Certificate) -> Iterator[AnswerRow]:
         yield from Label.WARNING.rows(with_id(sentences.prefix_with_machine(each), each.id) for each in group)
         # Unproven data without advice of its own has the next step in its text.
         yield from fix_rows(each.advice for each in group if each.advice != Cause.DATA_NOT_PROVEN.advice)
+    seen_after_disasters = {(reason.id, reason.text) for reason in certificate.reasons}
     for warning in certificate.faults.warnings if certificate.faults else ():
-        yield Label.WARNING, with_id(warning.text, warning.id)
-        yield from fix_rows([warning.advice])
+        if (warning.id, warning.text) not in seen_after_disasters:
+            yield Label.WARNING, with_id(warning.text, warning.id)
+            yield from fix_rows([warning.advice])
     ignored_errors = (
         each for result in results if result.verdict is DrillVerdict.RESTORES for each in result.step_errors
     )
