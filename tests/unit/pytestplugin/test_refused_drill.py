@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from fakes.pytest_runs import Session, drill, drill_with_launcher
+from swarmdrill._internal.reports import directory_lock
 
 pytestmark = pytest.mark.session
 
@@ -75,6 +76,18 @@ def test_invalid_request_leaves_the_last_run(copy_finished_run: CopyRun, tmp_pat
     assert drill(tmp_path, "--procedure=none", "-n1").status == pytest.ExitCode.USAGE_ERROR
     assert drill(tmp_path, "--claims=missing.toml").status == pytest.ExitCode.USAGE_ERROR
     assert read_all_files(tmp_path / "reports") == before
+
+
+@pytest.mark.parametrize("options", [(), ("-n2",), ("--shard=1/2",)], ids=["serial", "workers", "shard"])
+def test_directory_of_another_run_is_left_alone(
+    copy_finished_run: CopyRun, tmp_path: Path, options: tuple[str, ...]
+) -> None:
+    reports = copy_finished_run(tmp_path).reports
+    with directory_lock.hold(reports):
+        before = read_all_files(reports)
+        session = drill(tmp_path, f"--junitxml={reports / 'junit' / 'it.xml'}", *options)
+        assert session.status == pytest.ExitCode.USAGE_ERROR, session.text
+        assert read_all_files(reports) == before
 
 
 def test_new_run_replaces_the_last_one_and_keeps_user_files(copy_finished_run: CopyRun, tmp_path: Path) -> None:

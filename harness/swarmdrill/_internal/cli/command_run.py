@@ -54,16 +54,13 @@ def run_command(
     *,
     replaces: "ResultFiles | None" = None,
     runs_lab: bool = False,
-    prepare: Callable[[], None] = lambda: None,
 ) -> ExitStatus:
     """Do a command's work, and deliver its result. An error goes to the job summary, and is raised again.
 
     The previous result in `replaces` is removed first, so that a failed run cannot leave it behind, and `work` gets its
-    SHA-256. `prepare` is called even before that. With `replaces` or `runs_lab`, the command holds the reports
-    directory, and raises UsageProblem if another run does.
+    SHA-256. With `replaces` or `runs_lab`, this holds the reports directory, or raises UsageProblem if it is in use.
     """
     with _interrupting_on_sigterm(), command_result.publishing_errors():
-        prepare()
         lock = directory_lock.hold(settings.reports_dir) if replaces or runs_lab else nullcontext()
         with command_result.printing_only_the_result(arguments, settings), lock:
             previous_digest = replaces.remove(settings.reports_dir) if replaces else ""

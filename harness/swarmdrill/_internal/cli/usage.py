@@ -31,7 +31,7 @@ _SCENARIO_FAILED = message("a scenario or job failed")
 _NOT_REMOVED = message("something could not be removed")
 _BAD_BACKUP = message("a backup is unusable or does not meet your requirements")
 _NOT_RESTORED = message("the procedure did not fully restore the swarm")
-_BAD_CERTIFICATES = message("a certificate was altered or removed, or --max-age or --require-latest is not met")
+_BAD_CERTIFICATES = message("the latest run did not pass, a certificate is missing or altered, or --max-age is not met")
 _BAD_SIGNATURE = message("the certificate was altered or signed with another key")
 
 COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
@@ -59,7 +59,7 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
         ),
     },
     message("Work with certificates"): {
-        "certificates": Usage("--max-age=7d --require-latest", failure_meaning=_BAD_CERTIFICATES),
+        "certificates": Usage("--max-age=7d", failure_meaning=_BAD_CERTIFICATES),
         "verify-certificate": Usage("--key=ops.key.pub reports", failure_meaning=_BAD_SIGNATURE),
         "keygen": Usage("ops.key"),
     },

@@ -16,13 +16,13 @@ from swarmdrill._internal.backup.inspector.source import STDIN
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import Message, message, message_from_error
 from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli import command_result
 from swarmdrill._internal.cli.command_run import Conclusion, NoVerdict, run_command
 from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.engine_match import EngineMatch, match_engine
 from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
 from swarmdrill._internal.cli.verify import formatting, policy_check, unlock
 from swarmdrill._internal.cli.verify.exit_rule import judge_files
-from swarmdrill._internal.cli.verify.metrics_option import require_metrics_directory
 from swarmdrill._internal.cli.verify.reading import (
     add_exclude_option,
     add_latest_option,
@@ -85,32 +85,33 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(quiet=False)
 
 
+@command_result.publishing_errors()
+def withdraw_result(arguments: argparse.Namespace) -> None:
+    """Replace the earlier verdict in the metrics with `unknown`, which stays however this run is cut short."""
+    file = arguments.metrics
+    if not file:
+        return
+    if not file.parent.is_dir():
+        raise UsageProblem(message("{path} does not exist", path=file.parent))
+    if arguments.drill and file.resolve().is_relative_to(arguments.backups[0].resolve()):
+        raise UsageProblem(message("{path} is inside the backup, which must not change", path=file))
+    from swarmdrill._internal.commands.verify import metrics  # noqa: PLC0415  (it loads prometheus-client)
+
+    metrics.write_unknown(datetime.now(UTC), file, offline=arguments.offline)
+
+
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if arguments.drill:
         from swarmdrill._internal.cli.verify import verify_drill  # noqa: PLC0415  (it loads the lab)
 
         return verify_drill.run(arguments, settings)
-    now = datetime.now(UTC)
-    prepare = partial(_prepare, arguments, now)
-    return run_command(
-        lambda _: _conclude(arguments, settings, now),
-        arguments,
-        settings,
-        runs_lab=not arguments.offline,
-        prepare=prepare,
-    )
+    return run_command(lambda _: _conclude(arguments, settings), arguments, settings, runs_lab=not arguments.offline)
 
 
-def _prepare(arguments: argparse.Namespace, now: datetime) -> None:
-    """Check the options, and withdraw the earlier verdict from the metrics, however this run may end."""
-    require_metrics_directory(arguments)
+def _conclude(arguments: argparse.Namespace, settings: Settings) -> Conclusion | NoVerdict:
     if drill_options := [f"--{name}" for name in ("env", "key") if getattr(arguments, name)]:
         raise UsageProblem(message("{options:,} can be used only with --drill", options=drill_options))
-    _write_metrics(Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine=""), arguments.metrics)
-
-
-def _conclude(arguments: argparse.Namespace, settings: Settings, now: datetime) -> Conclusion | NoVerdict:
-    started = time.monotonic()
+    started, now = time.monotonic(), datetime.now(UTC)
     error = None
     try:
         result, status = _verify(arguments, settings, now)

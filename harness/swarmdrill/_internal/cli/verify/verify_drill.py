@@ -13,7 +13,7 @@ from swarmdrill._internal.base.directories import prepare_state_directory
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.base.settings import Settings, process_environment
-from swarmdrill._internal.cli import launcher
+from swarmdrill._internal.cli import command_result, launcher
 from swarmdrill._internal.cli.added_results import add_skipped_cases
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, with_drill_options
@@ -23,7 +23,6 @@ from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.engine_choice import with_custom_engine
 from swarmdrill._internal.cli.hangup import interrupting_on_hangup
 from swarmdrill._internal.cli.verify import unlock
-from swarmdrill._internal.cli.verify.metrics_option import require_metrics_directory
 from swarmdrill._internal.cli.verify.verdict_summary import summarize_verification
 from swarmdrill._internal.cli.verify.verify_in_lab import find_image_archives, single_use_settings
 from swarmdrill._internal.commands.verify import metrics
@@ -63,22 +62,14 @@ _RestoreJob = Job[request.RealBackupRequest, RealBackupOutcome]
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Restore the backup in an isolated lab, and sign and print the result."""
-    blank = DrillVerification(issued=datetime.now(UTC), backup=str(arguments.backups[0]))
-    prepare = partial(_prepare, arguments, settings, blank)
-    return run_command(
-        lambda _: _conclude(arguments, settings, blank), arguments, settings, replaces=report.FILES, prepare=prepare
-    )
+    with command_result.publishing_errors():
+        _require_outside_backup(arguments, settings)  # before anything is written or removed
+    return run_command(lambda _: _conclude(arguments, settings), arguments, settings, replaces=report.FILES)
 
 
-def _prepare(arguments: argparse.Namespace, settings: Settings, blank: DrillVerification) -> None:
-    """Check the output paths, and withdraw the earlier verdict from the metrics, however this run may end."""
-    require_metrics_directory(arguments)
-    _require_outside_backup(arguments, settings)
-    _write_metrics(blank, arguments.metrics)
-
-
-def _conclude(arguments: argparse.Namespace, settings: Settings, blank: DrillVerification) -> Conclusion:
+def _conclude(arguments: argparse.Namespace, settings: Settings) -> Conclusion:
     started = time.monotonic()
+    blank = DrillVerification(issued=datetime.now(UTC), backup=str(arguments.backups[0]))
     _check_arguments(arguments)
     prepare_state_directory(settings.state_dir)
     key = signing_keys.choose_key(arguments.key, settings)
@@ -102,7 +93,7 @@ def _write_metrics(result: DrillVerification, file: Path | None) -> None:
 def _require_outside_backup(arguments: argparse.Namespace, settings: Settings) -> None:
     """Raise UsageProblem if the run would write into the backup, or put its private log among the reports."""
     backup = arguments.backups[0].resolve()
-    for path in filter(None, (settings.reports_dir, settings.state_dir, arguments.metrics)):
+    for path in (settings.reports_dir, settings.state_dir):
         if path.resolve().is_relative_to(backup):
             raise UsageProblem(message("{path} is inside the backup, which must not change", path=path))
     if settings.state_dir.resolve().is_relative_to(settings.reports_dir.resolve()):
