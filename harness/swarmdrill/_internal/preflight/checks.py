@@ -33,6 +33,7 @@ from swarmdrill._internal.request.drill_file import DisasterName, Drill, LoadedD
 from swarmdrill._internal.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.request.file_sizes import require_copyable_size
 from swarmdrill._internal.request.image_archives import require_loadable
+from swarmdrill._internal.request.secret_sources import remember_secrets
 from swarmdrill._internal.request.stacks import binds, checks, file_servers, host_warnings, placement, redirection
 from swarmdrill._internal.request.stacks.helper_images import add_named_images
 from swarmdrill._internal.request.stacks.images import (
@@ -113,6 +114,7 @@ def check_drill(
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():
                 result.stacks[entry.name] = load_stack(drill, entry, environment)
+    remember_secrets(drill, result.stacks, environment)
     archived: dict[str, ArchivedImage] = {}
     are_archives_listed = True
     for archive in filter(Path.exists, drill.image_archives):
