@@ -189,7 +189,7 @@ def node_disk_usage() -> int:
     The host's free space cannot be used for this, because other tests write at the same time.
     """
     host = this_host()
-    container = host.docker("ps", "--quiet", f"--filter=name=swarmdrill-node-{os.getpid()}-").strip()
+    container = host.docker("ps", "--quiet", f"--filter=name=swarmdrill-node-{os.getpid()}-.*manager1").strip()
     (inspected,) = json.loads(host.docker("inspect", "--size", container))
     volumes = [mount["Destination"] for mount in inspected["Mounts"]]
     run_options = (

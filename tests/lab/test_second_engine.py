@@ -97,7 +97,7 @@ def second_host(engine: SecondEngine, tmp_path: Path, monkeypatch: pytest.Monkey
 def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: SecondHost, tmp_path: Path) -> None:
     second_host.swarmdrill("up", f"--docker-host={second_host.engine.address}")
     assert {kind: len(names) for kind, names in second_host.objects_on_second_engine().items()} == {
-        "ps": 3,  # containers
+        "ps": 4,  # the nodes and the firewall
         "network": 1,
         "volume": 3,
     }
@@ -140,11 +140,12 @@ def test_docker_host_selects_the_engine_and_its_leftovers_are_found(second_host:
     """Even `status`, which is not told the engine, removes what a run that died early has left on the second one."""
     environment = {"DOCKER_HOST": second_host.engine.address}
     second_host.swarmdrill("plan", **environment)
-    # Imitate a run that died after it had created the lab's network, and nothing else.
+    # Imitate a run that died after it had created the lab's network and firewall, and nothing else.
     lab_directory = second_host.state / "labs" / "default"
     (lab_directory / "lab.json").unlink()  # the plan, which names the engine
     (lab_directory / "keep").unlink()  # this file protects a lab from being removed as a leftover
-    assert {kind: len(names) for kind, names in second_host.objects_on_second_engine().items()} == {"network": 1}
+    counts = {kind: len(names) for kind, names in second_host.objects_on_second_engine().items()}
+    assert counts == {"ps": 1, "network": 1}
     second_host.swarmdrill("status")
     assert second_host.objects_on_second_engine() == {}
     assert not lab_directory.exists()

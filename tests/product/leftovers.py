@@ -25,7 +25,8 @@ def machines(lab: str, labs: Path = LABS) -> list[str]:
     """Return the names of the lab's machines."""
     prefix = _prefix(lab, labs)
     if PROVIDER == "docker":
-        return _docker("ps", "--all", "--format", "{{.Names}}", "--filter", f"name={prefix}")
+        containers = _docker("ps", "--all", "--format", "{{.Names}}", "--filter", f"name={prefix}")
+        return [name for name in containers if not name.endswith("-firewall")]
     return [name for name in _virsh("list", "--all", "--name") if name.startswith(prefix)]
 
 
@@ -62,6 +63,7 @@ def _abandoned(lock: Path) -> list[Path]:
 def _docker_resources(prefix: str) -> dict[str, list[str]]:
     labels = _docker("volume", "ls", "--format", '{{.Label "swarmdrill.lab"}}')
     return {
+        "firewalls": _docker("ps", "--all", "--format", "{{.Names}}", "--filter", f"name={prefix}.*-firewall"),
         "networks": _docker("network", "ls", "--format", "{{.Name}}", "--filter", f"name={prefix}"),
         "volumes": [label for label in labels if f"swarmdrill-{label}".startswith(prefix)],
         "control groups": [
