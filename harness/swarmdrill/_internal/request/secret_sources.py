@@ -19,7 +19,8 @@ from swarmdrill._internal.request.stacks.stack_service import StackService, read
 from swarmdrill._internal.request.variables import FREE_TEXT_KEYS
 
 _ASSIGNMENT = re.compile(r"(?m)^[ \t]*(?:(?:export|readonly|local) +)?([\w.-]+)=(.*)")
-_SETTING = re.compile(r"""([\w.-]+)["']?[ \t]*[=:][ \t]*("[^"\n]*"|'[^'\n]*'|.*)""")  # in INI, JSON or YAML
+# A setting in INI, JSON or YAML.
+_SETTING = re.compile(r"""(?<![\w.-])([\w.-]+)["']?[ \t]*[=:][ \t]*("[^"\n]*"|'[^'\n]*'|.*)""")
 _SHELL_VALUE = re.compile(r"""'([^']*)'|"([^"]*)"|(\S*)""")
 _ENV_FILE_NAME = re.compile(r"(^|\.)env(\.|$)")
 _LOCATION = re.compile(r"\.{0,2}/|\w+:/")  # a path or a URL
