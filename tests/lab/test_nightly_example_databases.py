@@ -34,7 +34,8 @@ def pack_files(directory):
         released = subprocess.check_output(["git", "-C", ROOT, "archive", f"--prefix={commit}/", f"{commit}:{SCRIPTS}"])
         subprocess.run(["tar", "-xC", files], input=released, check=True)
     subprocess.run([ROOT / "tools/nightly/databases/images/build"], check=True)
-    subprocess.run(["docker", "save", f"--output={files}/images.tar", "cases/pg:1", "cases/maria:1"], check=True)
+    images = [f"cases/{name}:1" for name in ("pg", "maria", "redis", "tools")]
+    subprocess.run(["docker", "save", f"--output={files}/images.tar", *images], check=True)
     return Path(shutil.make_archive(str(files), "tar", files))
 
 
@@ -62,6 +63,8 @@ def assert_passes(node, case):
         pytest.param("dumps_of_the_released_scripts", marks=needs_history),
         pytest.param("provisioned_node_with_an_agent", marks=needs_history),
         "unlisted_database",
+        "live_files",
+        "inexact_dumps",
     ],
 )
 def test_no_data_is_lost(node, case):

@@ -7,6 +7,7 @@
 source "$(dirname "$(realpath "$0")")/common.sh"
 source "$here/coverage.sh"
 source "$here/database.sh"
+source "$here/pins.sh"
 
 # restic retries a failing repository for a long time. On SIGINT, it removes its lock.
 restic() { timeout --verbose --foreground --signal=INT --kill-after=10 "$TIME_LIMIT" restic "$@" < /dev/null; }
@@ -32,8 +33,7 @@ save() {
 }
 
 save_database() {
-    local service=$1 engine=$3 path task
-    path=$(data_path "$2")
+    local service=$1 engine=${engine_of[$1]} path=${path_of[$1]} task table flaw
     [[ ! -e $work/unloaded/$service ]] ||
         fail "$service was not dumped, because an unfinished restore may have left it half-loaded." \
             "If its data is good, run \`restore.sh abandon $service\`. Otherwise restore it."
@@ -47,21 +47,24 @@ save_database() {
     in_database "$task" "$engine" save-config > "$scratch/settings/config" || fail "Could not save database:$service."
     save "database:$service" --stdin-filename=dump --stdin-from-command -- "$here/dump.sh" "$task" "$engine" "$scratch"
     check_locations "$task" "$engine" "$path" "$(< "$scratch/settings/target")"
+    in_database "$task" "$engine" inexact | while IFS=$'\t' read -r table flaw; do
+        matches "$service:$table" "${ACCEPT_INEXACT_DUMP[@]}" ||
+            gap "The dump of $service:$table is inexact: $flaw, or add that name to ACCEPT_INEXACT_DUMP."
+    done
 }
 
 save_files() {
-    local paths dumped extras unmounted gaps=()
+    local paths unmounted
     unmounted=$(list_unmounted_shares)
     find_paths
     if [[ $unmounted ]]; then
-        snapshot files "$here" "${paths[@]}" "${extras[@]}" > /dev/null || true
+        snapshot files "$here" "${paths[@]}" > /dev/null || true
         fail "Not mounted: ${unmounted//$'\n'/, }. Until it is, restore.sh takes all files from the last complete backup."
     fi
     # With the procedure itself, even a node without data has a snapshot. So a missing one is always an error.
-    save files "$here" "${paths[@]}" "${extras[@]}"
+    save files "$here" "${paths[@]}"
     check_restorable
     check_mounts
-    ((${#gaps[@]} == 0))
 }
 
 # Fail unless Docker can restart here without stopping a container or costing the swarm its leader.
@@ -120,17 +123,17 @@ check_node_list() {
     done
 }
 
-# attempt COMMAND...: note a failure, and go on. `COMMAND || ...` would turn off `set -e` inside it.
+# attempt COMMAND...: count a failure or a gap, and go on. `COMMAND || ...` would turn off `set -e` inside it.
 attempt() {
     set +e
-    (set -e; "$@")
+    (set -e; gaps=(); "$@"; ((${#gaps[@]} == 0)))
     failures=$((failures + ($? != 0)))
     set -e
 }
 
 case ${1:-} in
-"") open_node ;;
-restic) open_node; exec "$@" ;;
+"") identify_node; lock_node ;;
+restic) identify_node; lock_node; exec "$@" ;;
 -h | --help) usage; exit ;;
 *) usage >&2; exit 2 ;;
 esac
@@ -139,21 +142,15 @@ esac
 # This removes only stale locks. If the repository is out of reach, the backup ends here.
 restic unlock --quiet
 
-# This is in memory, so that a full disk does not fail the backup.
-notes=$(mktemp --tmpdir=/dev/shm nightly-backup.XXXXXX)
-trap 'rm -f "$notes"' EXIT
 failures=0
 # Dumps come first, so that the files that their rows refer to are saved too.
-for_this_node "${DATABASES[@]}" | while read -r service volume engine; do
-    attempt save_database "$service" "$volume" "$engine"
-done
+for service in "${databases[@]}"; do attempt save_database "$service"; done
 attempt save_files
 if matches "$node" "${MANAGER_NODES[@]}"; then
     attempt check_node_list
-    attempt check_stopped_services
+    attempt check_service_mounts
 fi
 if [[ $node == "$STATE_NODE" ]]; then attempt save_state; fi
-print_notes >&2
 ((failures == 0)) || fail "The backup is incomplete. No old snapshot was removed."
 
 restic check --quiet --read-data-subset=5%

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2034 source-path=SCRIPTDIR
+# shellcheck shell=bash disable=SC2016,SC2034 source-path=SCRIPTDIR
 # Settings and helpers for the other scripts.
 set -euo pipefail
 shopt -s inherit_errexit lastpipe nullglob
@@ -7,7 +7,7 @@ shopt -s inherit_errexit lastpipe nullglob
 say() { echo "$HOSTNAME: $*" >&2 || true; }
 fail() { say "$@"; exit 1; }
 usage() { sed -n '2,/^$/s/^# \?//p' "$0"; }
-holds() { jq -e "$2" <<< "$1" > /dev/null; }
+holds() { jq -e "${@:2}" <<< "$1" > /dev/null; }
 # Directories alone are no data: Swarm needs the source of a bind mount to exist, so provisioning creates it.
 has_data() { [[ -e $1 && $(find -H "$1" ! -type d -print -quit 2>&1) ]]; }
 free_bytes() { df --output=avail --block-size=1 "$1" | tail -1; }
@@ -28,8 +28,11 @@ confirm() {
     [[ $answer == restore ]] || fail "No data was replaced."
 }
 
+# on_manager COMMAND...: restore-swarm.sh replaces this, to ask a manager over ssh.
+on_manager() { "$@"; }
+
 # docker_api PATH [CURL_OPTION]...
-docker_api() { curl --silent --show-error --fail --noproxy '*' --unix-socket /run/docker.sock "${@:2}" "http://localhost/$1"; }
+docker_api() { on_manager curl --silent --show-error --fail --noproxy '*' --unix-socket /run/docker.sock "${@:2}" "http://localhost/$1"; }
 
 # past_time TIME: print it in seconds. A time in the future is usually one from another zone.
 past_time() {
@@ -68,6 +71,8 @@ is_within() {
     return 1
 }
 
+overlaps() { is_within "$1" "$2" || is_within "$2" "$1"; }
+
 # wait_for COMMAND...: repeat it until it succeeds. Only the last attempt shows its error.
 wait_for() {
     local deadline=$((SECONDS + WAIT_SECONDS))
@@ -98,14 +103,23 @@ reject_skip() {
     fail "--skip=$1 matches no node, database service, volume or path. Give the full name, such as app_db for db."
 }
 
-# Identify this node, and keep other backups and restores off it.
-open_node() {
+# Identify this node, and its listed databases.
+identify_node() {
+    local service volume engine path
     # A docker command would start a daemon that an operator has stopped.
     wait_for systemctl is-active docker || fail "Docker is not running."
     docker info --format '{{.Name}} {{.Swarm.LocalNodeState}} {{.DockerRootDir}}' | read -r node membership data_root
     matches "$node" "${nodes[@]}" || fail "Add $node to MANAGER_NODES or WORKER_NODES in backup.conf."
     export RESTIC_REPOSITORY=$REPOSITORIES/$node
     install -d -m 700 "$work"
+    for_this_node "${DATABASES[@]}" | while read -r service volume engine; do
+        path=$(data_path "$volume")
+        databases+=("$service") dumped+=("$path") path_of[$service]=$path engine_of[$service]=$engine database_in[$path]=$service
+    done
+}
+
+# Keep other backups and restores off this node.
+lock_node() {
     # Slow commands close this descriptor, so that they cannot keep the lock of a killed script.
     exec 9> "$work/lock"
     flock --timeout=3 9 || fail "Another backup or restore is running, perhaps one whose terminal was closed. Wait for it to end."
@@ -193,42 +207,20 @@ is_remote() {
     [[ $(findmnt --noheadings --output=FSTYPE --target="$path" | tail -1) =~ $types || $(find_share "$1") ]]
 }
 
-# find_files DIRECTORY TEST...: files may vanish meanwhile, and restic reports those that cannot be read.
-find_files() {
-    find "$1" \( -name '*.replaced-*' -o -name '*.restoring' \) -prune -o -type f \( "${@:2}" \) -print 2> /dev/null || true
-}
+# find_live DIRECTORY EXPRESSION...: files may vanish meanwhile, and restic reports those that cannot be read.
+find_live() { find -H "$1" \( -name '*.replaced-*' -o -name '*.restoring' \) -prune -o "${@:2}" 2> /dev/null || true; }
 
-find_servers() { find_files "$1" -name postmaster.pid -o -name ibdata1 -o -name mongod.lock -size +0; }
-
-find_sqlite() {
-    local file
-    find_files "$1" -name '*.db' -o -name '*.db3' -o -name '*.sqlite' -o -name '*.sqlite3' | while read -r file; do
-        if cmp --silent --bytes=15 - "$file" <<< 'SQLite format 3'; then echo "$file"; fi
-    done
-}
+find_servers() { find_live "$1" -type f \( -name postmaster.pid -o -name ibdata1 -o -name mongod.lock -size +0 \) -print; }
 
 # Succeed if the path is or holds a mount point, which a restore must not move away.
 has_mounts() {
-    local target found=1
-    findmnt --list --json --output=TARGET | jq -r '.filesystems[].target' | while read -r target; do
-        if is_within "$target" "$1"; then found=0; fi
-    done
-    return "$found"
+    holds "$(findmnt --list --json --output=TARGET)" 'any(.filesystems[]; .target + "/" | startswith($path))' --arg path "${1%/}/"
 }
 
-assume_yes=''
+assume_yes='' unpinned=() databases=() dumped=()
+declare -A path_of engine_of database_in
 ANONYMOUS='^[0-9a-f]{64}$'
 LOADER=nightly-backup-load
-# The runbook's pin, without its host name. A start-first update or an automatic rollback would defeat it.
-PIN_OPTIONS='--update-order stop-first --update-failure-action pause --constraint-add node.hostname'
-# For jq: does a node meet a constraint? One that is not understood here counts as met.
-# shellcheck disable=SC2016
-MEETS='def meets($constraint): ($constraint | gsub(" *(?<is>[=!]=) *"; .is) | [splits("[=!]=")]) as [$key, $value]
-    | {"node.id": .ID, "node.hostname": .Description.Hostname, "node.role": .Spec.Role}
-        + (.Spec.Labels // {} | with_entries(.key |= "node.labels." + .))
-        + (.Description.Engine.Labels // {} | with_entries(.key |= "engine.labels." + .))
-    | ($key | test("^node[.](id|hostname|role)$|^(node|engine)[.]labels[.]") | not)
-        or ((.[$key] // "" | ascii_downcase) == ($value | ascii_downcase)) == ($constraint | contains("=="));'
 here=$(dirname "$(realpath "$0")")
 work=${NIGHTLY_BACKUP_WORK:-/var/lib/nightly-backup}
 plan=$work/plan
@@ -241,7 +233,7 @@ export DOCKER_CONTEXT=default
 if grep -qs $'\r' "$here/backup.conf" "$credentials"; then
     fail "Remove the Windows line endings from backup.conf and $credentials."
 fi
-ACCEPT_LIVE_COPY=()
+ACCEPT_LIVE_COPY=() ACCEPT_UNPINNED=() ACCEPT_INEXACT_DUMP=()
 : "${STALL_LIMIT:=2m}" "${STOP_SECONDS:=120}" "${WAIT_SECONDS:=300}"
 source "$here/backup.conf"
 # shellcheck source=/dev/null

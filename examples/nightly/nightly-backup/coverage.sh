@@ -3,6 +3,7 @@
 shopt -s lastpipe
 
 EXCLUDE_ADVICE="EXCLUDE is only for data that is disposable or has another backup."
+MOUNT_ADVICE="Add it to PATHS, or if it holds Docker's own files, only your directories below it. $EXCLUDE_ADVICE"
 
 # gap MESSAGE...: the backup goes on, and fails in the end.
 gap() {
@@ -10,17 +11,14 @@ gap() {
     gaps+=("$*")
 }
 
-# Set `paths` to what is saved as files, and `dumped` to the directories of the listed databases.
-# Docker's own directories are saved if PATHS has them, but cover nothing. `extras` has restic's arguments for them.
+# Set `paths` to what is saved as files.
 find_paths() {
     local service name path
-    paths=() dumped=() extras=()
-    for_this_node "${DATABASES[@]}" | while read -r service name _; do
-        path=$(data_path "$name")
-        dumped+=("$path")
-        if [[ ! $(tasks_of "$service") && ! -e $work/unloaded/$service ]] && has_data "$path"; then
+    paths=()
+    for service in "${databases[@]}"; do
+        if [[ ! $(tasks_of "$service") && ! -e $work/unloaded/$service ]] && has_data "${path_of[$service]}"; then
             say "Saving the files of $service instead of a dump."
-            paths+=("$path")
+            paths+=("${path_of[$service]}")
         fi
     done
     list_volumes | jq -r 'to_entries[] | "\(.key) \(.value)"' | while read -r name path; do
@@ -35,20 +33,11 @@ find_paths() {
     for_this_node "${PATHS[@]}" | while read -r path; do
         if [[ $path != /* || ! -e $path ]]; then
             gap "$path in PATHS was not saved: it is not an existing, absolute path."
-            continue
+        elif belongs_to_docker "$(realpath "$path")"; then
+            gap "$path is Docker's own, and was not saved. Take it out of PATHS: named volumes are saved anyway."
+        else
+            paths+=("$(realpath "$path")")
         fi
-        if belongs_to_docker "$(realpath "$path")"; then
-            note "$path is Docker's own, and only named volumes are restored from it. Take it out of PATHS."
-            extras+=("$(realpath "$path")")
-            continue
-        fi
-        paths+=("$(realpath "$path")")
-        [[ ${paths[-1]} == "$(realpath --no-symlinks "$path")" ]] ||
-            say "Warning: $path is saved as ${paths[-1]}. On a new machine, create the symbolic link yourself."
-    done
-    ((${#extras[@]})) || return 0
-    for path in "${dumped[@]}"; do
-        is_within "$path" "${paths[@]}" || extras+=("--exclude=$path")
     done
 }
 
@@ -66,15 +55,6 @@ list_unmounted_shares() {
     done
 }
 
-# advise_on_mount PATH: print how to cover a bind mount that is not saved.
-advise_on_mount() {
-    if is_host_wide "$1"; then
-        echo "It holds Docker's own files, so add it to EXCLUDE, and list only your directories below it in PATHS."
-    else
-        echo "Add its path to PATHS. $EXCLUDE_ADVICE"
-    fi
-}
-
 check_restorable() {
     local path
     for path in "${paths[@]}" "${dumped[@]}"; do
@@ -88,8 +68,8 @@ check_restorable() {
 }
 
 check_mounts() {
-    local state service writable name path saved
-    list_mounts | while IFS=$'\t' read -r _ state service writable name path _; do
+    local state service writable name path target saved
+    list_mounts | while IFS=$'\t' read -r _ state service writable name path target; do
         if [[ $writable == false || -S $path ]] || is_within "$path" "${dumped[@]}" || belongs_to_docker "$path"; then continue; fi
         if [[ $state == running ]] && ! is_host_wide "$path"; then
             for saved in "${paths[@]}"; do
@@ -99,52 +79,70 @@ check_mounts() {
         fi
         if is_within "$path" "${paths[@]}" || matches "$name" "${EXCLUDE[@]}"; then continue; fi
         if [[ $name =~ $ANONYMOUS ]]; then
-            [[ $state == running && $service != - && $(find_servers "$path") ]] || continue
-            gap "$service keeps a database in the anonymous volume $name, which is not saved, and which its next task" \
-                "will not get. Dump it now, and move it to a named volume."
+            [[ $service == - ]] || name=$service:$target
+            if [[ $state != running ]] || ! has_data "$path" || matches "$name" "${EXCLUDE[@]}"; then continue; fi
+            gap "$name is an anonymous volume with files, and was not saved. A new container will not get them either," \
+                "so dump or copy them from $path now, and use a named volume. $EXCLUDE_ADVICE"
         elif [[ $state != running && $service == - ]]; then
             say "Warning: $name, which a stopped container mounts, is not saved."
         elif [[ $path == remote ]]; then
             gap "$name is a remote volume or a device, and was not saved. Back it up where it is stored. $EXCLUDE_ADVICE"
         elif [[ -e $path || $state == running ]]; then
-            gap "$name is writable, and was not saved. $(advise_on_mount "$path")"
+            gap "$name is writable, and was not saved. $MOUNT_ADVICE"
         fi
+    done
+    # A container on any node may be writing to a share.
+    for_this_node "${PATHS[@]}" | while read -r path; do
+        if is_remote "$path"; then check_live_files "$path" "$path"; fi
+    done
+}
+
+# find_redis DIRECTORY: Redis and its forks may have saved no file yet, but they work in their data directory.
+find_redis() {
+    local process
+    { grep -lsxE '(redis|valkey|keydb)-server' /proc/[0-9]*/comm || true; } | while read -r process; do
+        find_live "$1" -type d -samefile "${process%/*}/cwd/." -print
+    done
+}
+
+# find_sqlite DIRECTORY: such a file can have any name, but it consists of whole pages.
+find_sqlite() {
+    local file header
+    find_live "$1" -type f -printf '%s %p\n' | awk '$1 > 0 && $1 % 512 == 0' | while read -r _ file; do
+        if read -r -d '' -n 16 header 2> /dev/null < "$file" && [[ $header == 'SQLite format 3' ]]; then echo "$file"; fi
     done
 }
 
 # check_live_files NAME DIRECTORY: a running container writes to this directory, which was copied file by file.
 check_live_files() {
-    local file
+    local file advice="Dump it yourself, into one of PATHS, and add $1 to ACCEPT_LIVE_COPY."
     if matches "$1" "${ACCEPT_LIVE_COPY[@]}"; then return 0; fi
-    if [[ $(find_servers "$2") ]]; then
-        gap "$1 holds a running database server. Its files were saved, but may be inconsistent." \
-            "List PostgreSQL, MariaDB and MySQL in DATABASES. Dump any other server yourself, into one of PATHS," \
-            "and add $1 to ACCEPT_LIVE_COPY."
-    fi
+    { find_servers "$2"; find_redis "$2"; } | while read -r file; do
+        is_within "$file" "${ACCEPT_LIVE_COPY[@]}" ||
+            gap "$1 holds a running database server. Its files were saved, but may be inconsistent or lack recent writes." \
+                "If it is PostgreSQL, MariaDB or MySQL, list it in DATABASES. Otherwise: $advice"
+    done
     find_sqlite "$2" | while read -r file; do
-        note "$file is a SQLite database, and was copied while in use. The copy may be inconsistent." \
-            "Have the application write one with .backup, and add $1 to ACCEPT_LIVE_COPY."
+        is_within "$file" "${ACCEPT_LIVE_COPY[@]}" ||
+            gap "$file is a SQLite database, and was copied while in use. The copy may be corrupt. $advice"
     done
 }
 
-# A service at 0 replicas has no container on any node, so only a manager knows its bind mounts.
-check_stopped_services() {
-    local entry service path listed=() gaps=()
-    for entry in "${PATHS[@]}"; do
-        read -r _ path <<< "$entry"
-        listed+=("${path%/}")
+# Only a manager knows the constraints, and the bind mounts of a service that has no container on any node.
+check_service_mounts() {
+    local service placement running name source path listed=()
+    printf '%s\n' "${PATHS[@]}" | while read -r _ path; do listed+=(${path:+"$path"}); done
+    printf '%s\n' "${DATABASES[@]}" | while read -r _ _ path _; do listed+=(${path:+"$path"}); done
+    list_service_mounts | while IFS=$'\t' read -r service placement _ running name source; do
+        path=$(volume_path "$source")
+        if [[ -S $path ]] || belongs_to_docker "$path"; then continue; fi
+        if ! is_within "$source" "${listed[@]}"; then
+            if matches "$name" "${EXCLUDE[@]}"; then continue; fi
+            [[ $name != /* || $running != - ]] ||
+                gap "The stopped service $service mounts $name, which no node saves. $MOUNT_ADVICE"
+        fi
+        if [[ $placement != unpinned* ]] || is_remote "$path" || matches "$name" "${ACCEPT_UNPINNED[@]}"; then continue; fi
+        gap "$service is not pinned, so Swarm can start it without its data in $name. Give it one replica, and a constraint" \
+            "that only the node with that data meets, or add $name to ACCEPT_UNPINNED. $EXCLUDE_ADVICE"
     done
-    for entry in "${DATABASES[@]}"; do
-        read -r _ _ path _ <<< "$entry"
-        listed+=("${path%/}")
-    done
-    docker_api 'services?status=true' | jq -r '
-        .[] | select(.ServiceStatus.RunningTasks == 0) | .Spec | .Name as $service
-        | .TaskTemplate.ContainerSpec.Mounts[]? | select(.Type == "bind" and (.ReadOnly | not)) | "\($service) \(.Source)"' |
-        while read -r service path; do
-            if [[ -S $path ]] || is_within "$path" "${listed[@]}" || matches "$path" "${EXCLUDE[@]}"; then continue; fi
-            if belongs_to_docker "$(realpath -m "$path")"; then continue; fi
-            gap "The stopped service $service mounts $path, which no node saves. $(advise_on_mount "$path")"
-        done
-    ((${#gaps[@]} == 0))
 }

@@ -5,6 +5,7 @@
 #   dump            print every database and account
 #   ready           succeed once the new server is initialised
 #   load            read a dump into the new server
+#   [inexact]       print each table that the dump does not reproduce, a tab, and the reason with its remedy
 #   [locations]     print the paths that must all be in the database's volume
 #   [save-config]   print the configuration files that are in that volume
 #   [load-config]   read those into the new server, which is then restarted
@@ -176,16 +177,6 @@ find_image() {
     else
         fail "The image $name is missing. Run \`docker login\` or \`docker load\` on this node, and try again."
     fi
-}
-
-# check_tag SERVICE IMAGE SETTINGS: the service starts from the image's name, which may have moved on.
-check_tag() {
-    local name current
-    name=$(jq -r .Config.Image "$3/container.json")
-    current=$(docker image inspect --format '{{.Id}}' "$name" 2> /dev/null) || return 0
-    is_among "$2" "$name" "$current" ||
-        note "The tag $name has moved, and $1 was built with its earlier image, ${2:7:12}. If the service does not" \
-            "start, give it that version, or restore again with the new image in a container $1.settings."
 }
 
 # check_archiver SERVICE ENGINE: a new server numbers its log files from the start.

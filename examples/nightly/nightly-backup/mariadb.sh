@@ -19,20 +19,15 @@ admin=$(command -v mariadb-admin || echo mysqladmin)
 sql() { "$client" --user="$user" --batch --raw --skip-column-names --max-allowed-packet=1G "$@"; }
 own_schemas="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
 
+# mariadb-dump has this option from 10.11 on, and refuses it for tables that are versioned by transaction.
+dumps_history() {
+    "$dump" --help | grep -q -e --dump-history && [ "$(sql -e "SELECT count(*) FROM information_schema.columns
+        WHERE generation_expression = 'ROW START' AND data_type = 'bigint'")" = 0 ]
+}
+
 case $1 in
 dump)
-    # mariadb-dump has this option from 10.11 on, and refuses it for tables that are versioned by transaction.
-    by_transaction=$(sql -e "SELECT count(*) FROM information_schema.columns
-        WHERE generation_expression = 'ROW START' AND data_type = 'bigint'")
-    if [ "$by_transaction" = 0 ] && "$dump" --help | grep -q -e --dump-history; then
-        set -- --dump-history
-    else
-        set --
-        sql -e "SELECT concat('Warning: the history of ', table_schema, '.', table_name, ' is not dumped.')
-            FROM information_schema.tables WHERE table_type = 'SYSTEM VERSIONED'" >&2
-    fi
-    sql -e "SELECT DISTINCT concat('Warning: the dump rounds FLOAT values in ', table_schema, '.', table_name, ' to six digits.')
-        FROM information_schema.columns WHERE data_type = 'float' AND numeric_scale IS NULL AND table_schema $own_schemas" >&2
+    if dumps_history; then set -- --dump-history; else set --; fi
     if "$dump" --help | grep -q -e --set-gtid-purged; then
         # For an account that cannot see this database, MySQL's --all-databases dumps nothing, and succeeds.
         sql -e 'USE mysql'
@@ -42,6 +37,22 @@ dump)
     # One transaction blocks no writes, but is consistent only for InnoDB tables.
     "$dump" --user="$user" --all-databases --single-transaction --routines --events --hex-blob \
         --default-character-set=utf8mb4 --max-allowed-packet=1G "$@"
+    ;;
+inexact)
+    table="concat(table_schema, '.', table_name)"
+    dumps_history || sql -e "SELECT $table, 'it lacks the history. Use MariaDB 10.11 or later, and version all tables by time'
+        FROM information_schema.tables WHERE table_type = 'SYSTEM VERSIONED'"
+    sql -e "SELECT $table, concat(engine, ' has no transactions, so a write can tear it. Convert it to InnoDB')
+        FROM information_schema.tables JOIN information_schema.engines USING (engine)
+        WHERE transactions = 'NO' AND table_schema $own_schemas"
+    # A server without this cast cannot tell which values survive as text, so every value counts.
+    is_rounded='v <> cast(concat(v) AS float)'
+    sql -e 'DO cast(0 AS float)' 2> /dev/null || is_rounded='v IS NOT NULL'
+    searches=$(sql -e "SELECT concat('SELECT ', quote($table), ', ''FLOAT values are rounded to six digits. Use DOUBLE''
+            FROM (SELECT \`', column_name, '\` AS v FROM \`', table_schema, '\`.\`', table_name, '\`) t WHERE $is_rounded LIMIT 1;')
+        FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+        WHERE data_type = 'float' AND numeric_scale IS NULL AND table_type <> 'VIEW' AND table_schema $own_schemas")
+    printf '%s\n' "$searches" | sql
     ;;
 locations)
     directory=$(sql -e 'SELECT @@datadir')

@@ -12,10 +12,10 @@ enter_data_directory() {
 }
 
 case $1 in
-dump)
-    sql -c "SELECT 'Warning: ' || datname || ' allows no connections, and is not dumped.'
-        FROM pg_database WHERE NOT datallowconn AND datname <> 'template0'" >&2
-    pg_dumpall --no-password --clean --if-exists --lock-wait-timeout=60000
+dump) pg_dumpall --no-password --clean --if-exists --lock-wait-timeout=60000 ;;
+inexact)
+    sql -c "SELECT datname || chr(9) || 'it allows no connections, so it is left out. Allow them'
+        FROM pg_database WHERE NOT datallowconn AND datname <> 'template0'"
     ;;
 locations)
     enter_data_directory

@@ -9,9 +9,11 @@
 
 # shellcheck source-path=SCRIPTDIR
 source "$(dirname "$(realpath "$0")")/common.sh"
-source "$here/placement.sh"
+source "$here/pins.sh"
 
+PAUSED=nightly-backup.paused
 scratch=$(mktemp -d)
+notes=$scratch/notes
 trap 'rm -rf "$scratch"' EXIT
 ssh_options=(-o BatchMode=yes -o ConnectTimeout=10 -o ControlMaster=auto -o ControlPersist=20 -S "$scratch/%C")
 # A load can be silent for hours.
@@ -24,14 +26,15 @@ on() {
     # shellcheck disable=SC2029
     ssh "${ssh_options[@]}" "$1" "\$([ \$(id -u) = 0 ] || echo sudo -n) ${command[*]@Q}" < "$input"
 }
-swarm() { on "$manager" docker "$@"; }
+on_manager() { on "$manager" "$@"; }
+swarm() { on_manager docker "$@"; }
 describe() { swarm node inspect --format "$2" "$1"; }
 id_of() { on "$1" docker info --format '{{.Swarm.NodeID}}'; }
 
 # restore_on NODE STAGE: its standard output goes to $scratch/STAGE.NODE. `fetch` gets the skips that the node knows.
 restore_on() {
-    local names=() environment=()
-    [[ $manager ]] || environment=(env NIGHTLY_BACKUP_NO_MANAGER=yes)
+    local names=() environment=(env "NIGHTLY_BACKUP_UNPINNED=${unpinned[*]}")
+    [[ $manager ]] || environment+=(NIGHTLY_BACKUP_NO_MANAGER=yes)
     case $2 in
     list) names=("${skipped[@]}") ;;
     fetch) sed -n 's/^skip //p' "$scratch/list.$1" | mapfile -t names ;;
@@ -75,24 +78,38 @@ survey() {
     [[ $manager || $STATE_NODE ]] || fail "No manager is left, and without STATE_NODE the backup has no swarm state."
 }
 
-# check_skip NAME: a misspelt name would roll back the very data that it was meant to protect.
+# check_skip NAME: with --overwrite, a misspelt name would roll back the very data that it was meant to protect.
 check_skip() {
-    local node=${1%%:*} known services=()
-    output_of list | sed -n 's/^skip //p' | mapfile -t known
-    if is_among "$1" "${known[@]}" || is_in_settings "$1"; then return 0; fi
-    if is_among "$node" "${nodes[@]}" && ! is_among "$node" "${targets[@]}"; then return 0; fi
-    [[ $manager ]] || reject_skip "$1"
-    swarm service ls --format '{{.Name}}' | mapfile -t services
-    {
-        swarm node ls --format '{{.Hostname}}'
-        ((${#services[@]} == 0)) || swarm service inspect "${services[@]}" |
-            jq -r '.[].Spec.TaskTemplate.ContainerSpec.Mounts[]?.Source // empty'
-    } | mapfile -t known
-    is_among "$1" "${known[@]}" "${services[@]}" || reject_skip "$1"
-    if is_among --overwrite "${options[@]}" && { [[ $1 == /* ]] || is_among "$1" "${services[@]}"; }; then
-        fail "--skip=$1 would protect no data, because the backup has no such part. Name its volumes or saved paths."
-    fi
+    if grep -qxF "skip $1" /dev/null "$scratch"/list.* || is_in_settings "$1"; then return 0; fi
+    if is_among --overwrite "${options[@]}"; then reject_skip "$1"; fi
     say "Warning: --skip=$1 leaves nothing out."
+}
+
+# This runs on STATE_NODE. Swarm soon replaces the tasks of each node that has not reconnected, even a healthy one.
+force_and_pause() {
+    local active
+    trap '' HUP PIPE
+    # A forcing that times out may still finish.
+    /opt/nightly-backup/restore.sh apply-state || [[ $(docker info --format '{{.Swarm.ControlAvailable}}') == true ]] || return
+    for _ in {1..30}; do
+        active=$(docker node ls --format '{{if eq .Availability "Active"}}{{.ID}}{{end}}') &&
+            xargs -rn1 docker node update --availability=pause --label-add="$1" <<< "$active" > /dev/null && return
+        sleep 1
+    done
+    return 1
+}
+
+# Stop the unpinned services that could start without their data. Then activate the nodes that force_and_pause has paused.
+guard_services() {
+    local id paused stage=locate
+    swarm node ls --quiet --filter="node.label=$PAUSED" | mapfile -t paused
+    if ((${#paused[@]})); then stage=locate-all; list_unpinned; else list_unpinned "${outside[@]}"; fi > "$scratch/unpinned"
+    if [[ -s $scratch/unpinned ]]; then
+        input=$scratch/unpinned run_stage $stage "${nodes[@]}" ||
+            fail "A node could not say which data it has. Run install.sh of these scripts there, and run this again."
+        output_of $stage | stop_unpinned
+    fi
+    for id in "${paused[@]}"; do wait_for swarm node update --availability=active --label-rm="$PAUSED" "$id"; done
 }
 
 # Set `unplaced` to the services of which no task has a node, and succeed if there are none.
@@ -107,7 +124,7 @@ all_services_placed() {
 
 # Name the services that have no task. Fail if one has no node, or if Swarm will not start a listed database by itself.
 check_services() {
-    local service replicas tasks stopped=() starting=()
+    local service replicas tasks stopped=()
     all_services_placed || say "Waiting up to $WAIT_SECONDS s for a node for: ${unplaced[*]}."
     wait_for all_services_placed ||
         fail "The data and the nodes are restored, but these services cannot start: ${unplaced[*]}." \
@@ -115,11 +132,10 @@ check_services() {
     swarm service ls --format '{{.Name}} {{.Replicas}}' | while read -r service replicas; do
         [[ $replicas == 0/[1-9]* && $replicas != *completed* ]] || continue
         tasks=$(swarm service ps --quiet --filter=desired-state={running,ready} "$service")
-        if [[ $tasks ]]; then starting+=("$service"); continue; fi
+        if [[ $tasks ]]; then say "$service does not run yet."; continue; fi
         say "Swarm does not restart $service. If it should run: docker service update --force $service"
         if is_in_settings "$service" && ! is_among "$service" "${skipped[@]}"; then stopped+=("$service"); fi
     done
-    ((${#starting[@]} == 0)) || say "These services do not run yet: ${starting[*]}."
     ((${#stopped[@]} == 0)) || fail "The data and the nodes are restored, but these databases are stopped: ${stopped[*]}."
 }
 
@@ -211,7 +227,7 @@ for node in "${nodes[@]}"; do
     if is_among "$node" "${skipped[@]}"; then
         say "Skipping the data of $node."
     elif matches --overwrite "${options[@]}" || matches "$node" "${outside[@]}"; then
-        on "$node" test -e /opt/nightly-backup/selection.sh || fail "Run install.sh of these scripts on $node first."
+        on "$node" test -e /opt/nightly-backup/pins.sh || fail "Run install.sh of these scripts on $node first."
         targets+=("$node")
     else
         say "$node is in the swarm, so its data is left alone."
@@ -225,12 +241,9 @@ if ! { run_stage fetch "${targets[@]}" && { [[ $manager ]] || restore_on "$STATE
     run_stage discard "${targets[@]}" || true
     fail "No data was replaced on any node. Fix the cause above, and run this again."
 fi
-# The nodes' warnings are the closing lines, however this ends.
-trap 'output_of apply >&2; rm -rf "$scratch"' EXIT
-if [[ $manager ]]; then
-    resume_scheduling
-    pin_services "${targets[@]}" "${outside[@]}"
-fi
+# The warnings are the closing lines, however this ends.
+trap '{ output_of apply; print_notes; } >&2; rm -rf "$scratch"' EXIT
+[[ ! $manager ]] || guard_services
 # Data comes first, so that no task starts without it.
 run_stage apply "${targets[@]}" || fail "The restore is unfinished. Fix the cause above, and run it again." \
     "${succeeded[*]:+To keep the data that is restored, add: ${succeeded[*]/#/--skip=}}"
@@ -239,24 +252,21 @@ if [[ ! $manager ]]; then
     on "$STATE_NODE" bash -c "$(declare -f force_and_pause); force_and_pause $PAUSED" ||
         fail "The data is restored, but not the swarm. Fix the cause above, and run this again."
     manager=$STATE_NODE restored=$STATE_NODE
-    resume_scheduling
+    guard_services
 fi
 for node in "${outside[@]}"; do
     [[ $node == "$restored" ]] || join "$node"
 done
-list_moved_services | mapfile -t moved
 hand_over_leadership
-for line in "${moved[@]}"; do say "$line"; done
 for node in "${nodes[@]}"; do
     take_over "$node"
     on "$node" rm -f "$work/restored"
 done
-unpin_services
 # Until a surviving worker has found the restored manager, its tasks are listed as they were in the backup.
 for node in ${restored:+"${nodes[@]}"}; do
     wait_for has "$(id_of "$node")" 'eq .Status.State "ready"' ||
         fail "The data and the swarm are restored, but $node has not reconnected. If it joined after the backup, rejoin it."
 done
 check_services
-((${#moved[@]} == 0)) || fail "The data and the nodes are restored, but some services run without that data. See above."
+((${#unpinned[@]} == 0)) || fail "The data and the nodes are restored, but these services are not pinned: ${unpinned[*]}."
 say "The restore is complete. Check \`docker service ls\`."

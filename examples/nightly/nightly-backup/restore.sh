@@ -9,12 +9,13 @@
 #   --dump=FILE     in `database`, load this file, such as a corrected copy of a dump
 #   --skip=NAME     in `fetch`, leave out this database service, volume or path
 #   --services-stopped   replace data on shared storage: you have stopped its services on every node
-# restore-swarm.sh runs the stages: list, fetch, fetch-state, apply, apply-state and discard.
+# restore-swarm.sh runs the stages: list, fetch, fetch-state, locate, locate-all, apply, apply-state and discard.
 # For a dump that earlier scripts left in unloaded/, `load` restores it, and `abandon SERVICE` sets it aside.
 
 # shellcheck source-path=SCRIPTDIR
 source "$(dirname "$(realpath "$0")")/common.sh"
 source "$here/database.sh"
+source "$here/pins.sh"
 source "$here/selection.sh"
 source "$here/swap.sh"
 
@@ -85,27 +86,22 @@ fetch_path() {
     check_size "$1" "$1" "$size"
     stage "$1"
     download "$1" "$1.restoring" "$size"
-    [[ ! $(find_sqlite "$(staged "$1")") ]] ||
-        note "$1 has a SQLite database. If it was in use during the backup, it may be inconsistent," \
-            "even if it passes integrity_check."
 }
 
-# stage_database SERVICE ENGINE PATH DUMP
+# stage_database SERVICE DUMP
 stage_database() {
-    local service=$1 engine=$2 path=$3 dump=$4 settings=$plan/settings image
+    local service=$1 engine=${engine_of[$1]} path=${path_of[$1]} dump=$2 settings=$plan/settings image
     choose_settings "$service" "$engine" "$path" "$dump" "$settings"
     image=$(find_image "$settings")
     stage "$path"
     say "Loading $service in a temporary server."
     build_database "$engine" "$image" "$settings" "$dump" "$path" "$service"
-    check_tag "$service" "$image" "$settings"
     note "The passwords of $service are those of the backup. If you have changed one since, set it again."
     rm -r "$settings"
 }
 
-# fetch_database SERVICE ENGINE PATH
 fetch_database() {
-    local service=$1 path=$3 size time paths
+    local service=$1 path=${path_of[$1]} size time paths
     choose "database:$service"
     announce "database:$service"
     candidates files | tail -1 | while read -r _ time paths; do
@@ -117,12 +113,12 @@ fetch_database() {
     size=$(size_of /dump)
     check_size "$service" /dump "$size"
     download /dump "$plan" "$size"
-    stage_database "$@" "$plan/dump"
+    stage_database "$service" "$plan/dump"
     rm "$plan/dump"
 }
 
 fetch_node() {
-    local name remark path service volume engine
+    local name remark path
     select_parts
     for name in "${skipped[@]}"; do
         is_among "$name" "${known_skips[@]}" || is_in_settings "$name" || reject_skip "$name"
@@ -131,11 +127,11 @@ fetch_node() {
     for remark in "${remarks[@]}"; do note "$remark"; done
     announce files
     for path in "${selected[@]}"; do
-        is_among "$path" "${dumped[@]}" || fetch_path "$path"
+        [[ ${database_in[$path]:-} ]] || fetch_path "$path"
     done
-    for_this_node "${DATABASES[@]}" | while read -r service volume engine; do
-        path=$(data_path "$volume")
-        if is_among "$path" "${selected[@]}"; then fetch_database "$service" "$engine" "$path"; fi
+    # Each of these chooses a snapshot of its own, so they come last.
+    for path in "${selected[@]}"; do
+        [[ ! ${database_in[$path]:-} ]] || fetch_database "${database_in[$path]}"
     done
 }
 
@@ -149,31 +145,29 @@ fetch_saved_path() {
     fetch_path "$1"
 }
 
-has_task() { [[ $(tasks_of "$1") ]]; }
-wait_for_tasks() {
-    local service start
-    for service in "${restarted[@]}"; do
-        # Without the pin, a forced update can move the task to an empty volume. A pin would end the tasks on other nodes.
-        start="docker service update --force $service, with $PIN_OPTIONS==$node if it has one replica"
-        has_task "$service" || say "Waiting for Swarm to start $service. If it does not, run on a manager: $start"
-        wait_for has_task "$service" && continue
-        print_notes
-        fail "The data is restored, but $service has no task on this node. Run on a manager: $start"
-    done
-    restarted=()
-}
+# has_tasks SERVICE COUNT
+has_tasks() { (($(tasks_of "$1" | wc -l) >= $2)); }
 
 # Wait for the restarted services, and name the restored databases that were not running.
 check_services() {
-    local service volume
+    local service start stopped
     # No task can start until restore-swarm.sh has restored a manager. It then checks the services itself.
     [[ ! ${NIGHTLY_BACKUP_NO_MANAGER:-} ]] || return 0
-    wait_for_tasks
-    [[ $membership != inactive ]] || return 0
-    for_this_node "${DATABASES[@]}" | while read -r service volume _; do
-        if ! is_among "$(data_path "$volume")" "${replaced[@]}" || has_task "$service"; then continue; fi
+    read -ra stopped <<< "${NIGHTLY_BACKUP_UNPINNED:-${unpinned[*]}}"
+    for service in "${!restarted[@]}"; do
+        if is_among "$service" "${stopped[@]}" || has_tasks "$service" "${restarted[$service]}"; then continue; fi
+        # Without the pin, a forced update can move the task to an empty volume. A pin would end the tasks on other nodes.
+        start="docker service update --force $service, with $PIN_OPTIONS==$node if it has one replica"
+        say "Waiting for Swarm to start $service. If it does not, run on a manager: $start"
+        wait_for has_tasks "$service" "${restarted[$service]}" && continue
+        print_notes
+        fail "The data is restored, but a task of $service has not come back to this node. Run on a manager: $start"
+    done
+    for service in "${databases[@]}"; do
+        if [[ $membership == inactive ]] || ! is_among "${path_of[$service]}" "${replaced[@]}" || has_tasks "$service" 1; then continue; fi
         note "$service does not run on this node. Start it, pinned to $node, or see why with: docker service ps --no-trunc $service"
     done
+    ((${#unpinned[@]} == 0)) || { print_notes; fail "The data is restored, but these services are not pinned: ${unpinned[*]}."; }
 }
 
 fetch_state() {
@@ -204,12 +198,13 @@ apply_state() {
 restore() {
     if [[ ! $overwrite ]] && is_within "$1" "${replaced[@]}"; then
         # The interrupted run had got as far as the swap.
+        guard_services "$1"
         discard
     else
         check_share "$1"
         if has_data "$1"; then
             [[ $overwrite ]] || fail "Keeping $1, which has data. To replace it, add --overwrite to this command."
-            say "Swarm will replace the tasks that use it. Each service must be pinned here, or it may start elsewhere, empty."
+            say "Swarm will replace the tasks that use it. On a worker, each service must be pinned here, or it may start elsewhere, empty."
             confirm "$1"
             confirmed=yes
         fi
@@ -226,37 +221,45 @@ restore() {
     print_notes
 }
 
-restore_path() { restore "$1" fetch_saved_path "$1"; }
-
-restore_volume() {
+# restore_files VOLUME_OR_PATH
+restore_files() {
     local path
     path=$(volume_path "$1")
-    restore_path "$path"
+    restore "$path" fetch_saved_path "$path"
 }
 
+# restore_database SERVICE [DUMP]
 restore_database() {
-    local volume engine path
-    for_this_node "${DATABASES[@]}" | awk -v service="$1" '$1 == service' | read -r _ volume engine ||
-        fail "DATABASES in backup.conf does not list $1 on $node."
-    path=$(data_path "$volume")
-    if [[ $own_dump ]]; then
-        check_complete "$engine" "$own_dump"
-        restore "$path" stage_database "$1" "$engine" "$path" "$own_dump"
+    is_among "$1" "${databases[@]}" || fail "DATABASES in backup.conf does not list $1 on $node."
+    if [[ $2 ]]; then
+        check_complete "${engine_of[$1]}" "$2"
+        restore "${path_of[$1]}" stage_database "$1" "$2"
     else
-        restore "$path" fetch_database "$1" "$engine" "$path"
+        restore "${path_of[$1]}" fetch_database "$1"
     fi
 }
 
 restore_unloaded() {
-    local service volume engine path dump
-    for_this_node "${DATABASES[@]}" | while read -r service volume engine; do
-        path=$(data_path "$volume") dump=$work/unloaded/$service
-        [[ ! -e $dump ]] || restore "$path" stage_database "$service" "$engine" "$path" "$dump"
+    local service
+    for service in "${databases[@]}"; do
+        [[ ! -e $work/unloaded/$service ]] || restore_database "$service" "$work/unloaded/$service"
     done
 }
 
+# locate_fetched SCOPE: this replaces nothing, so it need not wait for a running backup.
+locate_fetched() {
+    local paths=()
+    identify_node
+    [[ ! -e $plan/ready ]] || mapfile -t paths < "$plan/paths"
+    notes=$work/locate-notes
+    rm -f "$notes"
+    locate "$1" "${paths[@]}"
+    print_notes >&2
+}
+
 overwrite='' before='' from='' own_dump='' services_stopped='' confirmed='' snapshots=''
-words=() skipped=() replaced=() restarted=()
+words=() skipped=() replaced=()
+declare -A restarted=()
 for argument; do
     case $argument in
     --overwrite) overwrite=yes ;;
@@ -273,13 +276,15 @@ for argument; do
 done
 set -- "${words[@]}"
 case $#:${1:-} in
-2:volume) action=(restore_volume "$2") ;;
-2:path) action=(restore_path "$(realpath -m "$2")") ;;
-2:database) action=(restore_database "$2") ;;
+2:volume) action=(restore_files "$2") ;;
+2:path) action=(restore_files "$(realpath -m "$2")") ;;
+2:database) action=(restore_database "$2" "$own_dump") ;;
 2:abandon) action=(abandon "$2") ;;
 1:list) action=(list_selection) ;;
 1:fetch) action=(fetch fetch_node) ;;
 1:fetch-state) action=(fetch_state) ;;
+1:locate) locate_fetched stopped; exit ;;
+1:locate-all) locate_fetched all; exit ;;
 1:apply) action=(apply) ;;
 1:apply-state) action=(apply_state) ;;
 1:load) action=(restore_unloaded) ;;
@@ -289,7 +294,8 @@ esac
 [[ ! $own_dump || ($1 == database && -f $own_dump && -s $own_dump) ]] ||
     fail "--dump needs \`database SERVICE\`, and a file that is not empty."
 ((${#skipped[@]} == 0 || $# == 1)) || fail "--skip cannot leave out a part of one volume, path or database."
-open_node
+identify_node
+lock_node
 RESTIC_REPOSITORY=$REPOSITORIES/${from:-$node}
 if [[ -e $plan/swapping ]]; then
     say "Cleaning up after an interrupted restore."

@@ -13,11 +13,9 @@ list_saved_volumes() {
         | .[0][0] | select(test($anonymous) | not) | "\($root)\(.)/_data"'
 }
 
-# Set `parts` to the paths of this node in the snapshot or the settings, parents first, and `dumped` to its databases'.
+# Set `parts` to the paths of this node in the snapshot or the settings, parents first.
 find_parts() {
-    local path volume
-    dumped=()
-    for_this_node "${DATABASES[@]}" | while read -r _ volume _; do dumped+=("$(data_path "$volume")"); done
+    local path
     {
         printf '%s\n' "${saved_paths[@]}" "${dumped[@]}"
         for_this_node "${PATHS[@]}" | while read -r path; do realpath -m "$path"; done
@@ -27,11 +25,8 @@ find_parts() {
 
 # paths_named NAME: print the paths that a --skip can mean on this node.
 paths_named() {
-    local service volume
     if [[ $1 == "$node" ]]; then printf '%s\n' "${parts[@]}"; fi
-    for_this_node "${DATABASES[@]}" | while read -r service volume _; do
-        if [[ $service == "$1" ]]; then data_path "$volume"; fi
-    done
+    if is_among "$1" "${databases[@]}"; then echo "${path_of[$1]}"; fi
     volume_path "$1"
 }
 

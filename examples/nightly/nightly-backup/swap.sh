@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2004,SC2034,SC2154
 # Prepare each PATH's replacement in PATH.restoring, and swap it in. These files in $plan record the progress:
 #   paths      every path that has such a directory
 #   ready      all replacements are complete, and on disk
@@ -12,10 +12,8 @@ staged() { echo "$1.restoring/${1##*/}"; }
 
 # advise_overwrite PATH: print the command that replaces this path and no other.
 advise_overwrite() {
-    local service volume target=(path "$1")
-    for_this_node "${DATABASES[@]}" | while read -r service volume _; do
-        if [[ $(data_path "$volume") == "$1" ]]; then target=(database "$service"); fi
-    done
+    local target=(path "$1")
+    [[ ! ${database_in[$1]:-} ]] || target=(database "${database_in[$1]}")
     printf 'To replace only that, run this on %s:' "$node"
     printf ' %q' "$here/restore.sh" --overwrite ${before:+"--before=@$before"} ${from:+"--from=$from"} "${target[@]}"
 }
@@ -41,7 +39,7 @@ check_share() {
         [[ ${source#-} ]] || continue
         source=$(volume_path "$source")
         if is_host_wide "$source" || is_among "$service" "${users[@]}"; then continue; fi
-        if is_within "$source" "$1" || is_within "$1" "$source"; then users+=("$service"); fi
+        if overlaps "$source" "$1"; then users+=("$service"); fi
     done
     ((${#users[@]} == 0)) ||
         fail "$1 is on shared storage, and in use by: ${users[*]}. Scale each to 0, wait until its tasks have ended," \
@@ -50,14 +48,10 @@ check_share() {
         fail "$1 is on shared storage, and $unknown. Stop its services on every node, and then add --services-stopped."
 }
 
-# Succeed if Swarm is free to start the service's next task on a node that has none. Only a manager can tell.
-may_move() {
-    { docker_api services --max-time 20 && docker_api nodes --max-time 20; } 2> /dev/null |
-        jq -en --arg name "$1" --arg node "$node" "$MEETS"'
-        (input[].Spec | select(.Name == $name and .Mode.Replicated)) as $service
-        | input | map(select(.Description.Hostname != $node and .Spec.Availability == "active" and .Status.State == "ready"
-            and all(meets($service.TaskTemplate.Placement.Constraints[]?); .)))
-        | length >= $service.Mode.Replicated.Replicas' &> /dev/null
+# guard_services PATH...: stop the unpinned services that use them. A worker cannot, and restore-swarm.sh does it itself.
+guard_services() {
+    if [[ -v NIGHTLY_BACKUP_UNPINNED ]] || ! docker node ls &> /dev/null; then return 0; fi
+    list_unpinned "$node" | locate none "$@" | stop_unpinned
 }
 
 # list_anonymous PATH...: print the container, service, name and directory of each anonymous volume that has files,
@@ -100,12 +94,6 @@ check_swappable() {
     done
     list_mounts | while IFS=$'\t' read -r container state service writable name path _; do
         if [[ $state != running ]] || is_host_wide "$path"; then continue; fi
-        # After `fetch`, restore-swarm.sh pins the services that have volumes or writable mounts. `apply` checks them.
-        if [[ ${words[0]} == fetch && ($writable == true || $name != /*) ]]; then :
-        elif [[ $service != - ]] && is_within "$path" "$1" && ! is_remote "$1" && may_move "$service"; then
-            fail "$service is not pinned, so it could restart on another node, without its data. Constrain it to its nodes first." \
-                "For one replica: docker service update $PIN_OPTIONS==$node $service"
-        fi
         [[ $service != - ]] || service="the container ${container:0:12}"
         # While it stops, it could write its old state into the restored directory.
         if [[ $writable == true && $path != "$1" ]] && is_within "$1" "$path"; then
@@ -170,6 +158,7 @@ apply() {
     [[ $confirmed ]] || confirm "${live[@]}"
     for path in "${paths[@]}"; do check_share "$path"; done
     keep_anonymous "${paths[@]}"
+    guard_services "${paths[@]}" "${replaced[@]}"
     suffix=replaced-$(date +%Y%m%d-%H%M%S)
     # A lost connection must not leave a container writing to the old directory.
     trap '' HUP INT TERM PIPE
@@ -205,7 +194,7 @@ settle() {
     done < "$plan/paths"
     restart_containers "${swapped[@]}"
     for path in "${swapped[@]}"; do
-        clear_unloaded "$path"
+        [[ ! -f $work/unloaded/${database_in[$path]:-} ]] || abandon "${database_in[$path]}"
         say "Replaced $path."
         if [[ -e $path.$suffix ]] && ! rmdir "$path.$suffix" 2> /dev/null; then say "The old data is in $path.$suffix."; fi
         [[ $membership != inactive ]] || printf '%s\n' "$path" "$before$path" >> "$work/restored"
@@ -217,14 +206,14 @@ settle() {
 }
 
 # restart_containers PATH...: a container keeps the directory that it has mounted, even after a rename.
-# Swarm replaces the tasks, whose services are added to `restarted`.
+# Swarm replaces the tasks, so `restarted` gets the number that each service had here.
 restart_containers() {
     local container state service path name status containers=()
     list_mounts | while IFS=$'\t' read -r container state service _ _ path _; do
         if [[ $state == stopped ]] || ! is_within "$path" "$@" || matches "$container" "${containers[@]}"; then continue; fi
         containers+=("$container")
         [[ $state == running ]] || continue
-        if [[ $service == - ]]; then echo "$container" >> "$plan/stopped"; else restarted+=("$service"); fi
+        if [[ $service == - ]]; then echo "$container" >> "$plan/stopped"; else restarted[$service]=$(tasks_of "$service" | wc -l); fi
     done
     if ((${#containers[@]})); then
         say "Stopping the containers that use the old data, for up to $STOP_SECONDS s."
@@ -250,12 +239,4 @@ abandon() {
     kept=$work/$1.dump-$(date +%Y%m%d-%H%M%S)
     mv "$work/unloaded/$1" "$kept"
     say "The dump of the unfinished load is now $kept, and $1 will be backed up again."
-}
-
-# clear_unloaded PATH: the database there is no longer half-loaded.
-clear_unloaded() {
-    local service volume
-    for_this_node "${DATABASES[@]}" | while read -r service volume _; do
-        if [[ -e $work/unloaded/$service && $(data_path "$volume") == "$1" ]]; then abandon "$service"; fi
-    done
 }

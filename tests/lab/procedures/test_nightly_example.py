@@ -15,6 +15,7 @@ pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reas
 EXAMPLE = ROOT / "examples" / "nightly"
 OPERATE = Path(__file__).with_name("nightly-example") / "operate.sh"
 RESTORES = "one_volume one_database one_manager_lost"
+UNPINNED = "unpinned_service_moved unpinned_volume_on_a_manager replicas_with_a_volume_each"
 GUARDS = "bad_dumps killed_during_the_restart task_on_the_follower manager_down autolock"
 
 
@@ -57,11 +58,13 @@ def test_interrupted_swarm_restore_keeps_an_unpinned_service_with_its_data(tmp_p
         "deploy": {"endpoint_mode": "dnsrr"},
     }
     (project / "stack/compose.yaml").write_text(yaml.safe_dump(stack), encoding="utf-8")
+    with (project / "lab.env").open("a", encoding="utf-8") as settings:
+        settings.write("ACCEPT_UNPINNED=(app_notes)\n")
     drill = read_yaml(project / "drill.yaml").data
     drill["carry"].append(OPERATE.name)
     drill["data"]["volumes"].append("notes")
     step = {"on": "client", "timeout": "10m"}
-    drill["data"]["seed"].append({"run": "./operate.sh unpinned_service_moved", **step})
+    drill["data"]["seed"].append({"run": f"./operate.sh {UNPINNED}", **step})
     drill["restore"] = [{"run": "./operate.sh interrupted_while_loading interrupted_while_joining", **step}]
     drill["strict"] = False  # an unpinned service with a volume gets a warning
     (project / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")

@@ -47,9 +47,9 @@ findmnt*) jq -Rn '{filesystems: [{target: inputs}]}' mounts ;;
 curl*/volumes)
     ls docker/volumes |
     jq -Rn '{Volumes: [inputs | {Name: ., Driver: "local", Mountpoint: "\(env.FAKE)/docker/volumes/\(.)/_data"}]}' ;;
-curl*/tasks) cat swarm-tasks ;;
-curl*/services*) cat services 2> /dev/null || echo '[]' ;;
-curl*/nodes) cat nodes ;;
+*curl*/tasks) cat swarm-tasks ;;
+*curl*/services) cat services ;;
+*curl*/nodes) cat nodes ;;
 curl*) jq 'map({State: "running"} + . | .Mounts[].Destination = "/data")' containers ;;
 'restic backup'*) echo '{"snapshot_id": "new"}'; if rm vanishing 2> /dev/null; then exit 3; fi ;;
 restic*snapshots*) cat snapshots ;;
@@ -59,6 +59,7 @@ restic*restore*/dump*) echo rows > "${7#*=}/dump" ;;
 restic*restore*) mkdir "${7#*=}/_data"; echo "${5%%:*}" > "${7#*=}/_data/file" ;;
 ssh*'docker info'*Name*) grep "^${*: -2:1} " survey ;;
 ssh*worker1*restore.sh*' list') cat listed ;;
+ssh*worker1*restore.sh*' locate') cat located ;;
 ssh*'service ls'*Replicas*) cat replicas ;;
 ssh*'service ls'*) echo app_web ;;
 ssh*'service ps'*) cat tasks ;;
@@ -89,6 +90,7 @@ class Node:
         snapshots = [{"id": f"day{day}", "time": f"2026-03-0{day}T02:30:00.5+01:00", **contents} for day in (1, 2)]
         self.set(name="manager3", membership="active", swarm=swarm(), settings=SETTINGS, snapshots=snapshots)
         self.set(fstab="", mounts="/", names="", listed="", replicas="", **{"file-system": "ext4"})
+        self.set(services=[], located="", **{"swarm-tasks": []})
         self.set(tasks="abc\n", containers=[database], failing="", size=10, **{"drop-in": "copy-state.sh"})
 
     def set(self, **files):
@@ -268,6 +270,84 @@ def test_writable_bind_mount_must_be_saved_or_excluded(node, writable, setting, 
     assert node.run("backup.sh") == status, node.output
 
 
+SQLITE = b"SQLite format 3\0".ljust(4096, b"\0")
+
+
+@pytest.mark.parametrize(
+    ("content", "state", "setting", "status"),
+    [
+        (SQLITE, "running", "", 1),
+        (SQLITE, "running", "ACCEPT_LIVE_COPY=(rows)", 1),
+        (SQLITE, "running", "ACCEPT_LIVE_COPY=(uploads)", 0),
+        (SQLITE, "running", 'ACCEPT_LIVE_COPY=("$FAKE/docker/volumes/uploads/_data/my store")', 0),
+        (SQLITE, "exited", "", 0),
+        (bytes(4096), "running", "", 0),
+    ],
+    ids=["in use", "other accepted", "volume accepted", "file accepted", "not in use", "no database"],
+)
+def test_sqlite_in_use_is_saved_and_fails_the_backup(node, content, state, setting, status):
+    (node.directory / "docker/volumes/uploads/_data/my store").write_bytes(content)
+    container = {"Id": "web", "State": state, "Mounts": [{"Name": "uploads", "RW": True}]}
+    node.set(containers=[container], settings=SETTINGS + setting)
+    assert node.run("backup.sh") == status, node.output
+    assert "Saved files." in node.output
+    assert ("my store is a SQLite database" in node.output) == ("forget" not in node.calls) == bool(status)
+
+
+@pytest.mark.parametrize(("file_system", "status"), [("nfs4", 1), ("ext4", 0)])
+def test_sqlite_on_a_share_may_be_in_use_on_another_node(node, file_system, status):
+    (node.directory / "app").mkdir()
+    (node.directory / "app/app.db").write_bytes(SQLITE)
+    node.set(settings=SETTINGS + 'PATHS=("manager3 $FAKE/app")', **{"file-system": file_system})
+    assert node.run("backup.sh") == status, node.output
+
+
+def run_web(node, *, active="123", constraints=(), replicas=1, hosts=("manager3",), mount=None):
+    """Describe a service `web` with the volume `uploads`. It is global if `replicas` is None."""
+    for number in active:
+        node.managers[int(number) - 1]["Spec"]["Availability"] = "active"
+    mode = {"Global": {}} if replicas is None else {"Replicated": {"Replicas": replicas}}
+    mounts = [{"Type": "volume", "Source": "uploads", **(mount or {})}]
+    template = {"Placement": {"Constraints": constraints}, "ContainerSpec": {"Mounts": mounts}}
+    task = {"ServiceID": "w", "DesiredState": "running", "Status": {"State": "running"}}
+    node.set(services=[{"ID": "w", "Spec": {"Name": "web", "Mode": mode, "TaskTemplate": template}}])
+    node.set(**{"swarm-tasks": [{**task, "NodeID": host} for host in hosts]})
+
+
+NFS = {"VolumeOptions": {"DriverConfig": {"Options": {"type": "nfs", "device": ":/srv", "o": "addr=nas"}}}}
+
+
+@pytest.mark.parametrize(
+    ("service", "setting", "status"),
+    [
+        ({}, "", 1),
+        ({"constraints": ["node.role==manager"]}, "", 1),
+        ({"constraints": ["node.hostname!=manager1"]}, "", 1),
+        ({"constraints": ["node.hostname==manager1"], "replicas": 2}, "", 1),
+        ({"replicas": 0, "hosts": []}, "", 1),
+        ({"mount": {"Type": "bind", "Source": "/srv/app"}}, "PATHS=('worker1 /srv')", 1),
+        ({"mount": {"Source": "rows"}}, "EXCLUDE=(rows)", 1),
+        ({"constraints": ["node.hostname == manager1"]}, "", 0),
+        ({"constraints": ["node.labels.disk==ssd"]}, "", 0),
+        ({"active": "2"}, "", 0),
+        ({"replicas": None}, "", 0),
+        ({"mount": NFS}, "", 0),
+        ({"mount": {"Type": "bind", "Source": "/srv/app", "ReadOnly": True}}, "PATHS=('worker1 /srv')", 0),
+        ({"mount": {"Type": "bind", "Source": "/var/run/docker.sock"}}, "", 0),
+        ({}, "EXCLUDE=(uploads)", 0),
+        ({}, "ACCEPT_UNPINNED=(uploads)", 0),
+    ],
+    ids=str,
+)
+def test_manager_fails_the_backup_for_saved_data_of_an_unpinned_service(node, service, setting, status):
+    node.managers[0]["Spec"]["Labels"] = {"disk": "ssd"}
+    run_web(node, **service)
+    node.set(name="manager1", settings=SETTINGS + setting)
+    assert node.run("backup.sh") == status, node.output
+    assert "Saved files." in node.output
+    assert ("web is not pinned" in node.output) == ("forget" not in node.calls) == bool(status)
+
+
 @pytest.mark.parametrize(("options", "restored"), [((), "day2"), (("--before=2026-03-02 01:00Z",), "day1")])
 def test_restore_keeps_the_old_volume_and_restarts_only_its_tasks(node, options, restored):
     node.set(containers=[{"Id": f"on-{name}", "Mounts": [{"Name": name, "RW": True}]} for name in ("uploads", "rows")])
@@ -380,7 +460,7 @@ def test_live_swarm_state_is_never_replaced(node):
         ("locked false", "node ls", "no leader"),
         ("active true", "worker1 .*docker info", "Start worker1"),
         ("active true", "worker1 .* fetch$", "No data was replaced"),
-        ("active true", "worker1 .*selection.sh", "Run install.sh"),
+        ("active true", "worker1 .*pins.sh", "Run install.sh"),
         ("active true", "worker1 .* list$", "no node has joined"),
         ("inactive false", "fetch-state", "No data was replaced"),
     ],
@@ -443,26 +523,35 @@ def test_overwrite_lists_the_live_data_and_asks_on_a_terminal(node, command, ans
 
 
 @pytest.mark.parametrize(
-    ("constraints", "active", "status"),
+    ("service", "stops", "advice"),
     [
-        ([], "23", 1),
-        ([], "2", 1),
-        ([], "3", 0),
-        (["node.role==manager"], "23", 1),
-        (["node.hostname!=manager1"], "123", 1),
-        (["node.hostname == manager3"], "123", 0),
-        (["node.labels.a==b"], "123", 0),
-        (["engine.labels.a==b"], "123", 0),
+        ({}, True, "node.hostname==manager3 --replicas 1 web"),
+        ({"active": "2"}, True, "node.hostname==manager3 --replicas 1 web"),
+        ({"hosts": []}, True, "node.hostname==manager3 --replicas 1 web"),
+        ({"hosts": ["manager1"]}, False, "latest writes went to: manager1"),
+        ({"replicas": 0, "hosts": []}, False, "web is stopped"),
+        ({"replicas": 2, "mount": {"Source": "up{{.Task.Slot}}"}}, True, "one service for each replica"),
+        ({"active": "3"}, False, ""),
+        ({"constraints": ["node.hostname == manager3"]}, False, ""),
+        ({"replicas": None}, False, ""),
+        ({"mount": {"Source": "rows"}}, False, ""),
     ],
+    ids=str,
 )
-def test_restore_refuses_to_restart_a_task_that_could_move(node, constraints, active, status):
-    for number in active:
-        node.managers[int(number) - 1]["Spec"]["Availability"] = "active"
-    spec = {"Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": {"Placement": {"Constraints": constraints}}}
-    task = {"Id": "web", "Labels": {"com.docker.swarm.service.name": "web"}, "Mounts": [{"Name": "uploads"}]}
-    node.set(services=[{"Spec": {"Name": "web", **spec}}], containers=[task])
-    assert node.run("restore.sh", "--overwrite", "volume", "uploads") == status, node.output
-    assert ("web is not pinned" in node.output) == (node.contents("uploads") == ["live"]) == bool(status)
+def test_restore_brings_the_data_back_and_does_not_let_an_unpinned_service_start(node, service, stops, advice):
+    run_web(node, **service)
+    assert node.run("restore.sh", "--overwrite", "volume", "uploads") == bool(advice), node.output
+    assert node.contents("uploads") == ["day2", "live"]
+    assert ("service scale --detach web=0" in node.calls) == stops
+    assert advice in node.output
+
+
+def test_swarm_restore_stops_an_unpinned_service_before_it_replaces_data(node):
+    run_web(node)
+    node.set(survey=MEMBERS, located="stop web 1 worker1 worker1 /uploads/_data\n")
+    assert node.run("restore-swarm.sh", "--overwrite") == 1
+    assert node.calls.index("service scale --detach web=0") < node.calls.index(" apply\n")
+    assert node.output.endswith("node.hostname==worker1 --replicas 1 web\n")
 
 
 def test_yes_overwrites_without_a_question(node):
@@ -492,7 +581,7 @@ def test_swarm_restore_fails_if_swarm_leaves_a_database_stopped(node, pending, s
     ("state", "source", "failing", "reason"),
     [
         ("running", "uploads", "", "in use by: elsewhere"),
-        ("shutdown", "uploads", "curl.*/tasks", "only a working manager"),
+        ("shutdown", "uploads", "curl.*/tasks|node ls", "only a working manager"),
         ("shutdown", "uploads", "", ""),
         ("running", "/srv/other", "", ""),
     ],

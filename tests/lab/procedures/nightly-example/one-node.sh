@@ -191,10 +191,12 @@ released_backup() {
 provisioned_node_with_an_agent() {
     local version
     mkdir -p /srv/app/uploads
+    configure "EXCLUDE=('agent:*')"
     shell_service agent 'sleep 999' --stop-grace-period=0s --mount=type=bind,src=$volumes,dst=/volumes --mount=src=files,dst=/files
     eventually task agent
     run $backup
     configure "PATHS=('manager1 /srv/app' 'manager1 $volumes')"
+    refuses 'Take it out of PATHS' $backup
     for version in 4e477f65 146bfc07; do
         echo $version | tee $volumes/files/_data/file > /srv/app/uploads/file
         released_backup $version
@@ -211,7 +213,7 @@ provisioned_node_with_an_agent() {
 }
 
 archiving_server_and_moved_tag() {
-    local POSTGRES_IMAGE=$POSTGRES_IMAGE
+    local original=$POSTGRES_IMAGE POSTGRES_IMAGE=$POSTGRES_IMAGE
     docker tag "$POSTGRES_IMAGE" moving:latest
     POSTGRES_IMAGE=moving:latest
     listed_postgres
@@ -226,10 +228,9 @@ archiving_server_and_moved_tag() {
     run $restore --overwrite database pg
     sed -i '1,/The restore is complete/d' output
     printed 'Give it an empty archive'
-    printed 'moving:latest has moved'
     printed 'passwords of pg'
     printed 'pg does not run'
-    docker tag "$(grep -oP 'earlier image, \K\w+' output)" moving:latest
+    docker tag "$original" moving:latest
     start_postgres
     equal "$(rows)" 100
 }
@@ -241,8 +242,7 @@ removed_password_and_dockers_directory() {
     service pg --env=PG_MAJOR=15 --mount="src=pg,dst=$POSTGRES_TARGET" "$POSTGRES_IMAGE"
     equal "$(rows)" 100
     configure "PATHS=('manager1 $volumes')"
-    run $backup
-    printed 'Take it out of PATHS'
+    refuses 'Take it out of PATHS' $backup
     add_rows
     refuses 'not in that snapshot' $restore --overwrite volume pg
     run $restore --overwrite fetch
@@ -278,11 +278,46 @@ unlisted_database() {
     refuses 'pg holds a running database server' $backup
     printed 'Saved files'
     configure 'ACCEPT_LIVE_COPY=(pg)'
-    shell_service notes 'printf "SQLite format 3" > /d/notes.db; echo other > /d/other.db; sleep 999' --mount=src=notes,dst=/d
-    eventually test -e $volumes/notes/_data/other.db
     run $backup
-    equal "$(grep -o '[a-z.]* is a SQLite' output)" 'notes.db is a SQLite'
-    [[ $(tail -1 output) == *SQLite* ]]
+}
+
+snapshots() { $backup restic snapshots --json --tag=complete | jq length; }
+
+live_files() {
+    configure 'RETENTION=(--keep-last=1)'
+    service notes --entrypoint=sh --stop-signal=KILL --mount=src=notes,dst=/data cases/tools:1 \
+        -c 'sqlite3 /data/store "CREATE TABLE t (n)"; head -c 4096 /dev/zero > /data/other.db; sleep 999'
+    service cache --mount=src=keys,dst=/data --mount=src=exports,dst=/exports cases/redis:1
+    shell_service web 'date > /uploads/photo; sleep 999' --stop-signal=KILL --mount=dst=/uploads --mount=dst=/empty
+    eventually test -e $volumes/notes/_data/other.db
+    eventually inside cache redis-cli SET key value
+    eventually inside web test -e /uploads/photo
+    refuses '_data/store is a SQLite database' $backup
+    printed 'keys holds a running database server'
+    printed 'web:/uploads is an anonymous volume with files'
+    equal "$(grep -c -e other.db -e exports -e /empty output || true)" 0
+    configure 'ACCEPT_LIVE_COPY=(notes keys)'
+    refuses 'web:/uploads' $backup
+    equal "$(snapshots)" 2
+    configure 'EXCLUDE=(web:/uploads)'
+    run $backup
+    equal "$(snapshots)" 1
+}
+
+inexact_dumps() {
+    listed_postgres
+    pg 'CREATE DATABASE closed ALLOW_CONNECTIONS false'
+    configure 'DATABASES+=("manager1 maria maria mariadb")'
+    start_mariadb
+    maria 'USE shop; CREATE TABLE `rounded values` (`a b` float); INSERT INTO `rounded values` VALUES (1.5), (1.2345678);
+        CREATE TABLE exact (f float, d double, m float(9, 2)); INSERT INTO exact VALUES (0.1, 1.2345678912, 12345.67), (NULL, 0, 0);
+        CREATE VIEW v AS SELECT * FROM `rounded values`; CREATE TABLE old (id int) ENGINE=MyISAM'
+    refuses 'maria:shop.rounded values is inexact: FLOAT' $backup
+    printed 'maria:shop.old is inexact: MyISAM'
+    printed 'pg:closed is inexact'
+    equal "$(grep -c 'is inexact' output) $(snapshots)" '3 3'
+    configure "ACCEPT_INEXACT_DUMP=(pg:closed maria:shop.old 'maria:shop.rounded*')"
+    run $backup
 }
 
 released_dumps_with_running_services() {
@@ -422,7 +457,10 @@ mysql_with_a_backup_account() {
         --env=MYSQL_{,BACKUP_}PASSWORD_FILE=/run/secrets/password --mount=src=my,dst=/var/lib/mysql \
         --mount=type=bind,src=/srv/my.sql,dst=/docker-entrypoint-initdb.d/init.sql,ro cases/mysql:1
     eventually mysql 'CREATE TABLE orders SELECT 1 AS id; CREATE PROCEDURE total() SELECT count(*) FROM orders'
+    mysql 'CREATE TABLE readings (f float); INSERT INTO readings VALUES (0.1)'
     run $backup
+    mysql 'INSERT INTO readings VALUES (1.2345678)'
+    refuses 'my:shop.readings is inexact' $backup
     mysql 'INSERT INTO orders VALUES (2)'
     run $restore --overwrite database my
     eventually mysql 'SELECT 1'
@@ -432,7 +470,7 @@ mysql_with_a_backup_account() {
 anonymous_volume_of_a_restarted_task() {
     shell_service web 'trap exit TERM; sleep 900 & wait' --mount=src=uploads,dst=/uploads
     eventually inside web touch /uploads/photo "$POSTGRES_TARGET/only-copy"
-    run $backup
+    refuses 'anonymous volume with files' $backup
     inside web touch "$POSTGRES_TARGET/postmaster.pid"
     refuses 'would restart without it' $restore --overwrite volume uploads
     inside web rm "$POSTGRES_TARGET/postmaster.pid"

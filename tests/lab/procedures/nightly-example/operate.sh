@@ -103,22 +103,55 @@ one_manager_lost() { rejoins manager2; }
 restore_swarm=/opt/procedure/nightly-backup/restore-swarm.sh
 has_note() { ssh -n "$1" 'docker exec $(docker ps -qf name=app_notes) cat /notes/note'; }
 
-# app_notes has no constraint, and Swarm moves it when its node is lost. The printed command moves it back.
+restore_fails() { if $restore_swarm "$@" 2>&1 | tee /tmp/output; then exit 1; fi; }
+replicas_of() { ssh -n manager1 docker service inspect --format '{{.Spec.Mode.Replicated.Replicas}}' "$1"; }
+unpin_notes() { ssh -n manager1 docker service update -d --constraint-rm node.hostname==manager2 app_notes; }
+
+# Run the command that the restore has printed for manager2, where app_notes has its note.
+pin_notes_as_advised() {
+    ssh -n manager1 "$(grep -oP 'start one replica there: \K.*==manager2 .*' /tmp/output) --quiet"
+    has_note manager2
+}
+
+# app_notes has no constraint, and Swarm moves it when its node is lost. It may have newer data there, so it runs on.
 unpinned_service_moved() {
     ssh -n manager1 docker service update -q --constraint-add node.hostname==manager2 app_notes
-    ssh -n manager1 docker service update -d --constraint-rm node.hostname==manager2 app_notes
+    unpin_notes
     show manager2 "echo saved > /var/lib/docker/volumes/app_notes/_data/note && $backup"
     ssh -n manager2 'systemctl stop docker.socket docker; rm -r /var/lib/docker/{swarm,containers,volumes/*}; systemctl start docker'
     until ssh -n manager1 docker service ps app_notes | grep -E '(manager|worker)1 +Running +Running'; do sleep 2; done
-    if $restore_swarm 2>&1 | tee /tmp/output; then exit 1; fi
-    ssh -n manager1 "$(grep -oP 'To move it back: \K.*' /tmp/output) --quiet"
-    has_note manager2
-    ssh -n manager1 docker service update -d --constraint-rm node.hostname==manager2 app_notes
-    if ssh -n manager2 /opt/nightly-backup/restore.sh --overwrite volume app_notes 2>&1 | tee /tmp/output; then exit 1; fi
-    grep -q 'app_notes is not pinned' /tmp/output
-    # restore-swarm.sh pins it for as long as it needs to.
-    $restore_swarm --overwrite --yes --skip={manager1,manager3,worker1}
-    has_note manager2
+    restore_fails
+    [[ $(replicas_of app_notes) == 1 ]]
+    pin_notes_as_advised
+    unpin_notes
+}
+
+unpinned_volume_on_a_manager() {
+    ssh -n manager2 rm /var/lib/docker/volumes/app_notes/_data/note
+    refuses 'app_notes is stopped' manager2 $restore --overwrite volume app_notes
+    [[ $(replicas_of app_notes) == 0 ]]
+    pin_notes_as_advised
+    unpin_notes
+}
+
+# No constraint can keep these replicas from swapping nodes. app_notes, whose node is skipped, is left alone.
+replicas_with_a_volume_each() {
+    local node
+    ssh -n manager1 "docker service create -q --name store --replicas 2 --replicas-max-per-node 1 --no-resolve-image \
+        --constraint node.hostname!=manager2 --mount 'src=store-{{.Task.Slot}},dst=/data' --no-healthcheck \
+        --entrypoint sleep --stop-signal KILL registry.shop.example/proxy:1 9999"
+    for node in manager1 worker1; do ssh -n $node 'cd /var/lib/docker/volumes/store-?/_data && echo saved > file'; done
+    refuses 'store is not pinned' manager1 $backup
+    show worker1 $backup
+    for node in manager1 worker1; do ssh -n $node 'rm /var/lib/docker/volumes/store-?/_data/file'; done
+    restore_fails --overwrite --skip={manager2,manager3,app_db,app_crm}
+    [[ $(replicas_of store) == 0 && $(replicas_of app_notes) == 1 ]]
+    for node in manager1 worker1; do
+        ssh -n $node 'grep saved /var/lib/docker/volumes/store-?/_data/file'
+        grep "$node has data of store in" /tmp/output
+    done
+    ssh -n manager1 docker service rm store
+    for node in manager1 worker1; do ssh -n $node 'until docker volume rm $(docker volume ls -qf name=store); do sleep 1; done'; done
 }
 
 # interrupt_when COMMAND...: start the restore, and close its terminal as soon as the command succeeds.
@@ -135,15 +168,17 @@ interrupt_when() {
 
 interrupted_while_loading() {
     interrupt_when ssh -n worker1 docker pause nightly-backup-load
-    if $restore_swarm 2>&1 | tee /tmp/output; then exit 1; fi
+    restore_fails
     [[ $(< /tmp/output) == *[Ww]ait* && $(< /tmp/output) != *--skip* ]]
     ssh -n worker1 'docker unpause nightly-backup-load; flock /var/lib/nightly-backup/lock true'
 }
 
 interrupted_while_joining() {
     interrupt_when grep -q 'has joined' /tmp/interrupted
-    $restore_swarm
-    has_note manager2
+    restore_fails
+    [[ $(replicas_of app_notes) == 0 ]]
+    pin_notes_as_advised
+    unpin_notes
     wait_for_managers
     show manager3 $backup
 }
