@@ -87,3 +87,9 @@ def test_check_stops_reporting_a_successful_game_day_after_a_time_limit(
     scores.record_score(lab, GAME_DAY_STATE, "repaired")
     monkeypatch.setattr(challenge, "GAME_DAY_AFTERMATH_SECONDS", -1)
     assert main(["challenge", "check"]) == ExitStatus.BAD_REQUEST
+
+
+def test_explanation_during_a_game_day_counts_as_all_hints(lab: Lab) -> None:
+    GAME_DAY_STATE.save(lab)
+    assert main(["challenge", "explain"]) == ExitStatus.GOOD
+    assert [attempt.hints for attempt in scores.read_attempts(lab)] == [3]

@@ -129,7 +129,9 @@ def _print_list(language: str) -> None:
 def _act_on_challenge(action: str, target: str | None, lab: Lab, printer: Printer, settings: Settings) -> ExitStatus:
     command_history.record_ssh_command(lab, "manager1", f"swarmdrill challenge {action}")  # only in a game day
     if command_history.is_recording(lab) and not challenge_state.has_challenge(lab):
-        raise UsageProblem(message("a game day is running, and nothing has broken yet"))
+        raise UsageProblem(
+            message("a game day is running, and its fault is still to come or under way: try again later")
+        )
     state = challenge_state.load_challenge_state(lab)
     match action:
         case "check":
@@ -138,6 +140,7 @@ def _act_on_challenge(action: str, target: str | None, lab: Lab, printer: Printe
             scores.record_score(lab, state, "hint")
             _print_next_or_last_hint(lab, state, printer)
         case "explain":
+            scores.record_score(lab, state, "explained")
             printer.print_message(state.challenge.explain)
         case "solve":
             _solve(lab, state, printer, settings)
