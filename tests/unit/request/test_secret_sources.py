@@ -89,6 +89,8 @@ def load(tmp_path: Path) -> Callable[..., None]:
         ("redis://:unknown@cache/0", "redis://:[redacted]@cache/0"),
         ("+ OTHER_PWD='a b' run", "+ OTHER_PWD=[redacted] run"),
         ("+ export 'OTHER_PWD=a'\\''b c'", "+ export 'OTHER_PWD=[redacted]'"),
+        ('["A_TOKEN=a b","LEVEL=debug"]', '["A_TOKEN=[redacted]","LEVEL=debug"]'),
+        ('["run --password=a","--level=debug"]', '["run --password=[redacted]","--level=debug"]'),
         ("invalid utf8 bytes at line 1: [255 254 68 0]", "invalid utf8 bytes at line 1: [redacted]"),
         ("variable 'my words' contains whitespaces", "variable '[redacted]' contains whitespaces"),
         ("no variable name on line '=words'", "no variable name on line '[redacted]'"),

@@ -53,9 +53,12 @@ _DECODED_SECRET = re.compile(rb"SWMTKN-\d|SWMKEY-\d|PRIVATE KEY-----")
 _JSON_STRING = re.compile(r'"([^"\\]*(?:\\.[^"\\]*)*)"')
 _TEXT_SUFFIXES = {".json", ".jsonl", ".txt", ".log", ".html", ".md", ".xml", ".properties", ".attach", ".csv", ".yaml"}
 _SECRET_ASSIGNMENT = r"(?:pass(?:word|wd|phrase)|_pass|(?<!old)\Bpwd|secret|token|key)="
+_QUOTED_WORD = r"""(?:\$?'[^'\n]*'|"[^"\n]*"|\\')+[^\s'"]*"""
+_BARE_WORD = r"""(?:\\.|[^\s'"]|['"](?=\w))+"""  # it ends before the quote that closes an enclosing string
 _ASSIGNED_SECRETS = (
     re.compile(rf"('[\w-]*{_SECRET_ASSIGNMENT})(?:'\\''|[^'\n])+(?=')", re.IGNORECASE),  # `set -x`: 'NAME=a b'
-    re.compile(rf"""({_SECRET_ASSIGNMENT})(?:'[^'\n]*'|"[^"\n]*"|\\.|[^\s'"]|['"](?=\S))+""", re.IGNORECASE),
+    re.compile(rf'("[\w-]*{_SECRET_ASSIGNMENT})(?:\\.|[^"\\\n])+(?=")', re.IGNORECASE),  # JSON: "NAME=a b"
+    re.compile(rf"({_SECRET_ASSIGNMENT})(?:{_QUOTED_WORD}|{_BARE_WORD})", re.IGNORECASE),
 )
 # Docker's errors about an env file (docker/cli, pkg/kvfile). The first quotes the line as decimal bytes.
 _QUOTED_ENV_LINE = re.compile(
