@@ -104,7 +104,7 @@ class Definition:
 
     exact: dict[str, str] = field(default_factory=dict)  # the same in every version of the server
     printed: dict[str, str] = field(default_factory=dict)  # text that another version may print differently
-    minor: dict[str, str] = field(default_factory=dict)  # a good procedure may lose these, such as comments
+    minor: dict[str, str] = field(default_factory=dict)  # details that dumps often omit, such as comments
 
 
 @dataclass

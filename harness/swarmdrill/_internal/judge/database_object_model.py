@@ -24,7 +24,7 @@ class Objects:
     matched: int = 0
     different: int = 0
     properties: Mapping[str, tuple[Text, ...]] = field(default_factory=dict)  # those that differ, by changed object
-    minor_properties: Mapping[str, tuple[Text, ...]] = field(default_factory=dict)  # likewise, but only for a warning
+    minor_properties: Mapping[str, tuple[Text, ...]] = field(default_factory=dict)  # likewise, for the details
     lowered: tuple[tuple[Text, str], ...] = ()  # each object, with the kind of its `Level` that has fallen
     lost_schema_version: bool = False  # it was lower when the application got the database
     short_lived_keys: int = 0  # they are back, with less than half of their lifetime

@@ -202,9 +202,9 @@ def _find_services_that_never_ran(expectations: Expectations) -> Iterator[NotChe
             yield NotChecked(message("service {service}", service=name), expected.lacks)
             continue
         why = message(
-            "It never ran ({why}). To test without it, write `{entry}` under `judge`.",
+            "It never ran. To test without it, write `allow_failing: [{service}]` under `judge`. The cause: {why}",
+            service=name,
             why=expected.lacks,
-            entry=f"allow_failing: [{name}]",
         )
         yield NotChecked(message("The service {service}", service=name), why, required=True)
 

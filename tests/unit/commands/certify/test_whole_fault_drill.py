@@ -507,7 +507,8 @@ def test_service_that_swarm_could_move_away_from_its_data_is_not_taken_down(dril
     drill.services["db"] = DATABASE | {"deploy": {"replicas": 2}}
     drill.project.world.daemons["worker1"].files.write(USERS_FILE, File.of("bob"))
     disaster = {"name": "deleted", "run": f"rm {USERS_FILE}", "on": "manager1"}
-    assert drill.run("destination-down", "service-down", "node-down", disasters=[disaster]) == [0]
+    data = {"accept_unproven": ["data"]}  # the disaster spares the worker's copy
+    assert drill.run("destination-down", "service-down", "node-down", disasters=[disaster], data=data) == [0]
     assert drill.not_checked.count("Pin the service to its node") == 2
 
 
