@@ -20,11 +20,13 @@ SERVICE_SETTINGS = {
 _BASE64 = re.compile(rb"[A-Za-z0-9+/]{16,}")
 
 
-def run_without_leak(product: Product, *arguments: str, reports: Path | None = None) -> CompletedProcess[str]:
-    """Run a command, which must succeed and keep the password out of its output, its `reports` and their export."""
+def run_without_leak(
+    product: Product, *arguments: str, reports: Path | None = None, status: int = 0
+) -> CompletedProcess[str]:
+    """Run a command, which must exit with `status` and keep the password out of its output, `reports` and export."""
     options = (f"--reports-dir={reports}", "--export=always") if reports else ()
     process = product.swarmdrill(*arguments, *options, seconds=1200)
-    assert process.returncode == 0, process.stdout + process.stderr
+    assert process.returncode == status, process.stdout + process.stderr
     assert PASSWORD not in process.stdout + process.stderr
     if reports:
         assert (reports / "html" / "index.html").is_file()

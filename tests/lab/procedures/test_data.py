@@ -83,4 +83,4 @@ def test_a_database_that_an_upgrade_moves_is_a_no_go(product: Product) -> None:
     assert report["verdict"] == "no-go"
     assert "data-wrong-node" in report["causes"]
     assert [each["name"] for each in report["coverage"] if each["status"] == "lost"] == ["app_logs", "app_rows"]
-    assert "app_logs" not in str(report["reasons"]), "an unlisted volume is only a warning"
+    assert "app_logs" in str(report["reasons"]), "an unlisted volume counts too"

@@ -99,14 +99,16 @@ def upgrade_two_nodes(product, *, with_moving_task=False):
         drill.write_text(drill.read_text() + MOVE_FROM_WORKER)
     compose.write_text(json.dumps(stack))
     options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", "--managers=1", "--workers=1", f"--drill={drill}")
-    return run_without_leak(product, "upgrade", *options, reports=product.tmp_path / "reports")
+    return run_without_leak(
+        product, "upgrade", *options, reports=product.tmp_path / "reports", status=int(with_moving_task)
+    )
 
 
 @pytest.mark.nightly
-def test_upgrade_warns_first_of_a_service_that_left_its_volume(product):
+def test_upgrade_is_a_no_go_if_a_service_left_an_unlisted_volume(product):
     output = upgrade_two_nodes(product, with_moving_task=True).stdout
-    first_warning = output.partition("  Warn  ")[2]
-    assert first_warning.startswith("app_files left volume app_uploads behind on worker1 in step 2"), output
+    first_failure = output.partition("  Fail  ")[2]
+    assert "app_files left volume app_uploads behind on worker1" in " ".join(first_failure.split()), output
 
 
 def test_upgrade_of_one_manager_and_one_worker_is_a_go_and_leaks_no_password(product):

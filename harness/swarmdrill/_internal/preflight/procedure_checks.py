@@ -17,7 +17,9 @@ from swarmdrill._internal.request.declared import DeclaredData, Mount
 from swarmdrill._internal.request.drill_file import LoadedDrill, Step
 from swarmdrill._internal.request.stacks.resolved import KeyPath
 
-_DATA_DIRECTORY = re.compile(r"/var/lib/(postgresql/data|mysql)|/data/db|/bitnami/(postgresql|mysql|mariadb|mongodb)")
+_DATA_DIRECTORY = re.compile(
+    r"/var/lib/(postgresql(/data)?|mysql)|/data/db|/bitnami/(postgresql|mysql|mariadb|mongodb)"
+)
 _REDIS_DIRECTORY = re.compile(r"/data|/bitnami/(redis|valkey)/data")
 
 
@@ -57,7 +59,7 @@ def find_excluded_databases(declared: DeclaredData) -> Iterator[Flaw]:
     rule, excluded = read_proof_rule(declared), declared.resolve_stores(*declared.data.exclude)
     for number, entry in enumerate(declared.data.databases):
         mounts = list_writable_mounts(entry.service, declared)
-        holders = [each for each in mounts if _holds_data(each, entry, declared)]
+        holders = [each for each in mounts if holds_database(each, entry, declared)]
         are_all_excluded = all(each.name in excluded for each in mounts)
         stores = [each.name for each in (holders or mounts) if each.name in excluded]
         if stores and (holders or are_all_excluded):
@@ -72,7 +74,8 @@ def find_excluded_databases(declared: DeclaredData) -> Iterator[Flaw]:
             yield Flaw(declared.drill.file.error_at(("data", "databases", number), text).message, is_certain)
 
 
-def _holds_data(mount: Mount, entry: DatabaseEntry, declared: DeclaredData) -> bool:
+def holds_database(mount: Mount, entry: DatabaseEntry, declared: DeclaredData) -> bool:
+    """Return whether a mount of the database's service is where its image normally keeps the data."""
     if entry.sqlite:
         return PurePosixPath(entry.sqlite).is_relative_to(mount.target)
     is_redis = re.search("redis|valkey", declared.images[mount.service])

@@ -12,6 +12,7 @@ from pathlib import PurePosixPath
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.data.exemptions import describe_exclusion, why_exempt
 from swarmdrill._internal.judge.data import offer_exclusion
+from swarmdrill._internal.preflight.procedure_checks import holds_database
 from swarmdrill._internal.request.declared import DeclaredData, Mount, anonymous_volume_name
 from swarmdrill._internal.request.disaster_traits import DataImpact, LostMachines, traits_of
 from swarmdrill._internal.request.drill_file import DisasterName
@@ -174,9 +175,9 @@ def _covered_names(declared: DeclaredData, mounts: Collection[Mount]) -> set[str
             names |= {mount.name for mount in own}
     for database in declared.data.databases:
         own = [mount for mount in mounts if mount.service in declared.resolve_services(database.service)]
-        if database.sqlite:
-            own = [mount for mount in own if PurePosixPath(database.sqlite).is_relative_to(mount.target)]
-        names |= {mount.name for mount in own}  # only a lab shows which of a server's mounts hold its data
+        holders = {mount.name for mount in own if holds_database(mount, database, declared)}
+        stores = {mount.name for mount in own}
+        names |= stores if len(stores) == 1 and not database.sqlite else holders
     return names
 
 

@@ -53,7 +53,7 @@ def test_the_share_of_another_lab_is_left_alone(cluster, share):
     assert list_files(share) == FILES
 
 
-def test_strict_mode_spares_only_the_stores_that_a_local_disk_would_keep(cluster, share):
+def test_lost_share_spares_only_the_stores_that_a_local_disk_would_keep(cluster, share):
     stores = [Store("bind", each, share.path + each, share="nas") for each in ("/data", "/conf[1]", "/backup", "")]
     drill = SimpleNamespace(spec=SimpleNamespace(keep=[f"{share.path}/backup"]))
     declared = SimpleNamespace(drill=drill, share_plan=SimpleNamespace(shares=[share]))

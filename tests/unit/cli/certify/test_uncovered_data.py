@@ -132,6 +132,9 @@ def test_only_a_store_that_a_disaster_can_destroy_is_refused(disaster, deploy, s
         (["rows:/rows", "/mnt/up:/up"], {"data": {"queries": [{"service": "db", "exec": "ls"}]}}, 2),
         (["rows:/rows"], {"data": {"databases": [{"service": "db", "sqlite": "/rows/a.db"}]}}, 0),
         (["rows:/rows", "/mnt/up:/up"], {"data": {"databases": [{"service": "db", "sqlite": "/rows/a.db"}]}}, 2),
+        (["rows:/rows"], {"data": {"databases": ["db"]}}, 0),
+        (["rows:/var/lib/mysql", "/mnt/up:/up"], {"data": {"databases": ["db"]}}, 2),
+        (["rows:/var/lib/mysql", "/mnt/up:/up"], {"data": {"databases": ["db"], "exclude": ["/mnt/up"]}}, 0),
         ([], {"data": {"exclude": ["made-by-hand"]}}, 2),
         ([], {"data": {"exclude": ["made-by-hand"]}, "prepare": [{"run": "docker service create ..."}]}, 0),
     ],
@@ -140,6 +143,24 @@ def test_which_mounts_need_an_entry(mounts, keys, status):
     settings = {"disasters": ["volumes-lost"], "external": {"binds": ["/mnt/up/", "/mnt/up/dumps/"]}} | keys
     services = {"db": {"image": "nginx", "volumes": mounts}, "web": {"image": "nginx", "volumes": ["slots:/s:ro"]}}
     assert check_stack(services, **settings) == status
+
+
+@pytest.mark.parametrize(
+    ("paths", "is_data"),
+    [
+        (["/data/db", "/data/configdb"], True),  # mongo
+        (["/data"], True),  # redis
+        (["/var/lib/postgresql/data", "/var/lib/mysql", "/var/lib/rabbitmq"], True),
+        (["/var/www/html"], True),  # wordpress
+        (["/var/lib/influxdb2", "/etc/influxdb2"], True),
+        (["/tmp", "/run", "/run/lock", "/var/cache/nginx"], False),
+    ],
+)
+def test_volumes_of_an_image_are_left_to_the_lab(capsys, monkeypatch, paths, is_data):
+    answers = {"images": "pg:1", "image": json.dumps({"Volumes": {path: {} for path in paths}})}
+    monkeypatch.setattr(Host, "docker", lambda _, *words, **__: answers.get(words[0], ""))
+    warnings = "".join(run_check(capsys, [], data="", image="pg:1"))
+    assert [path for path in paths if f"app_db:{path}" in warnings] == (paths if is_data else [])
 
 
 def test_one_writer_is_enough_for_a_store_to_count():

@@ -109,7 +109,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         request=SimpleNamespace(stacks={}, drill=loaded),
         traffic=SimpleNamespace(assumptions=[]),
         declared=DeclaredData(loaded, {}),
-        data_tracker=SimpleNamespace(lost_shares=[], baseline=DataBaseline()),
+        data_tracker=SimpleNamespace(lost_shares=[], lost_backups={}, baseline=DataBaseline()),
         substitutions=(),
         journal=Journal(findings),
     )

@@ -94,6 +94,16 @@ def test_messages_about_a_stack_assume_no_drill_file(compose, capsys, ports, opt
     assert [each for each in ("drill.yaml", "data.exclude", "lab.network") if each in errors] == []
 
 
+def test_stack_can_exclude_only_a_store_that_it_has(compose, capsys):
+    compose.write_text(STACK + PORTS)
+    command = ["upgrade", "--from=26.1.5", "--to=28.5.2", "--plan"]
+    assert main([*command, "--stack=compose.yaml", "--exclude-store=web:/cache"]) == 0
+    assert main([*command, "--stack=compose.yaml", "--exclude-store=misspelt"]) == 2
+    assert "The stacks do not use misspelt" in capsys.readouterr().err
+    assert main([*command, "--exclude-store=web:/cache"]) == 2
+    assert "requires --stack or --from-backup" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize(("ids", "options"), [("any", []), ("same", ["--max-failed=0"]), ("same", ["--max-outage=5s"])])
 def test_drill_without_an_http_probe_is_told_what_to_add_if_no_added_server_will_do(compose, capsys, ids, options):
     compose.write_text(STACK)

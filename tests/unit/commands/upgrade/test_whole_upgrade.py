@@ -12,6 +12,7 @@ from fakes.simulator.commands.packages import INSTALL, Packages
 from fakes.simulator.commands.probes import HttpProbes
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
 from fakes.simulator.commands.traffic import FakeTraffic
+from fakes.simulator.commands.volumes import VolumeFiles
 from fakes.simulator.daemon import SETTINGS
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import File, ShellError
@@ -205,6 +206,20 @@ def test_lost_data_is_a_no_go_even_on_an_overloaded_host(upgrade):
     upgrade.probes.lag_seconds = 1
     upgrade.packages.effects[NEW] = lambda daemon: daemon.files.write(USERS_FILE, File.of("nobody"))
     assert upgrade.run(data=DATA) == [1, "changed", "no-way-back", "query-mismatch"]
+
+
+@pytest.mark.parametrize(("data", "expected"), [({}, [1, "restart-loses-data"]), ({"exclude": ["db:/data"]}, [0])])
+def test_anonymous_volume_with_data_is_a_no_go_unless_it_is_excluded(upgrade, data, expected):
+    def write(_):
+        daemon = upgrade.world.daemons["manager1"]
+        (mount,) = (mount for container in daemon.containers.values() for mount in container.mounts)
+        daemon.files.write(f"{mount['Source']}/rows", File.of("data"))
+
+    VolumeFiles(upgrade.world)
+    upgrade.project.handlers.perform("write", write)
+    upgrade.database = DATABASE | {"volumes": [{"type": "volume", "target": "/data"}]}
+    assert upgrade.run(data={"seed": [{"run": "write", "on": "manager1"}], **data}) == expected
+    assert ("data: {exclude: ['app_db:/data']}" in " ".join(upgrade.report["advice"].values())) == (not data)
 
 
 def test_node_that_leaves_the_ingress_network_is_a_no_go(upgrade):

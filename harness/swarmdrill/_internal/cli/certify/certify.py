@@ -94,7 +94,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_option(parser, "--side-by-side", "N", parallel_help, default="auto")
     add_flag(parser, "--publish-as-host", message("publish all ports in host mode, for labs without an ingress mesh"))
     add_flag(parser, "--stand-in", message("run a stand-in for every service whose image is not in `images`"))
-    text = message("return no `keep` path or bind content from a lost disk")
+    text = message("return no configuration files from a lost disk, and ignore `copied_off`")
     add_flag(parser, "--strict", text)
     add_flag(parser, "--check", message("only validate the drill and its stacks; boot no lab"))
     add_path(parser, "--key", "FILE", message("private signing key (see `keygen`)"))
@@ -192,8 +192,14 @@ def _run_preflight(
 ) -> tuple[Preflight, Mapping[str, Path]]:
     """Return the offline checks' result and the Python procedure's files. Raises UsageProblem with all errors."""
     stand_in = arguments.stand_in  # a stand-in replaces a service whose image is not available
+    selected = [name for name in drill.spec.disaster_names if name.value in arguments.disaster]
     preflight = check_drill(
-        drill, settings, process_environment(), host_mode_ports=arguments.publish_as_host, use_stand_ins=stand_in
+        drill,
+        settings,
+        process_environment(),
+        host_mode_ports=arguments.publish_as_host,
+        use_stand_ins=stand_in,
+        selected_disasters=selected,
     )
     preflight.problems += find_unknown_step_nodes(drill, settings)
     preflight.problems += accept_rules.find_accept_errors(drill, preflight.stacks)

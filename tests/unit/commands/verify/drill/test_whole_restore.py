@@ -400,9 +400,14 @@ def test_image_that_is_pinned_to_a_digest_runs_under_its_tag(verify):
     assert "app_db is tested without its pinned digest" in "\n".join(verify.report["notes"])
 
 
-def test_unlisted_mount_does_not_excuse_another_error(verify):
+def test_excluded_mount_does_not_excuse_another_error(verify):
     verify.daemon.rejected_services["app_db"] = "exec format error"
-    assert verify.run(data={}) == [1, "not-serving"]
+    assert verify.run(data={"exclude": ["data"]}) == [1, "not-serving"]
+
+
+def test_store_without_an_entry_is_refused_although_no_disaster_destroys_it(verify, capsys):
+    assert verify.run(data={}, disasters=["stack-removed"]) == [2]
+    assert "add `data: {exclude: [app_data]}`" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("error", "status"), [("no such table: orders", 1), ("connection refused", 3)])

@@ -265,20 +265,7 @@ def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: 
 
 def _list_not_checked(declared: DeclaredData, observation: Observation) -> Iterator[NotChecked]:
     yield NotChecked(message("Overlay traffic"), message("A backup does not record which network paths worked"))
-    data = declared.data
-    listed_stores = declared.resolve_stores(*data.volumes, *data.binds) | declared.excluded_stores
-    listed_or_queried = listed_stores.union(*map(declared.stores_for_query, data.queries))
-    writable_stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
-    writable_stores -= {*declared.excluded_stores, *declared.drill.spec.keep}
-    read_services = [each.service for each in data.databases if not each.sqlite]
-    read_services += [each.service for each in data.queries if each.volume is None]
-    for service in {name for each in read_services for name in declared.resolve_services(each)}:
-        own_stores = writable_stores & {each.name for each in declared.mounts if each.service == service}
-        if len(own_stores) == 1:  # it must hold the data that was read
-            listed_or_queried |= own_stores
-    if unlisted := sorted(writable_stores - listed_or_queried):
-        yield NotChecked(message("{names:,}", names=unlisted), message("The drill does not list it under data"))
-    if not any(each.max_age is not None for each in data.queries):
+    if not any(each.max_age is not None for each in declared.data.queries):
         yield NotChecked(message("The age of the data"), message("No query has a max_age"))
     if extra := sorted((observation.services or {}).keys() - declared.images.keys()):  # services in no stack file
         yield NotChecked(message("{names:,}", names=extra), message("The drill's stacks do not have these services"))
