@@ -1,0 +1,34 @@
+#!/bin/bash
+# Save a dump and a volume in one snapshot. Run it as root on their node. See README.md.
+# shellcheck source=examples/restic/common.sh
+. "$(dirname "$0")/common.sh"
+
+# task_of SERVICE VOLUME: if the service ran elsewhere, this node's volume would be out of date.
+task_of() {
+    docker ps --quiet --filter "label=com.docker.swarm.service.name=$1" --filter "volume=$2" | xargs | grep -xE '\w+' ||
+        fail "Nothing was saved: this node must run exactly one task of $1, with the volume $2."
+}
+task_of "$FILES_SERVICE" "$FILES_VOLUME" > /dev/null
+db=$(task_of "$DB_SERVICE" "$DB_VOLUME")
+db_files=$(path_of "$DB_VOLUME")
+files=$(path_of "$FILES_VOLUME")
+[[ $(find "$db_files" -maxdepth 3 -name postmaster.pid) ]] || fail "Nothing was saved: no PostgreSQL runs on $DB_VOLUME."
+
+# Servers are known by their file names, and SQLite and Redis files by their first bytes. A file may vanish meanwhile.
+live=$(find "$files" -type f ! -path "$NOT_LIVE" -exec head --verbose --bytes=16 {} + | tr -d '\0' |
+    LC_ALL=C sed -nE -e '/^==> .* <==$/{s/^==> | <==$//g; h; /\/(pg_control|ibdata1|WiredTiger|[^/]*\.aof)$/p; d}' \
+        -e '/^(SQLite format 3|REDIS[0-9]{4}|VALKEY[0-9]{3})/{g; p}') || true
+[[ ! $live ]] || fail "Nothing was saved: these files belong to a database, and a live copy can be corrupt." "$live" \
+    "Move the database to another volume, and dump it. If no program writes to them, set NOT_LIVE in backup.conf."
+
+# The dump comes first, so that each of its rows has its file. The rest lets a restore start the same server.
+docker exec "$db" pg_dumpall --username="$DB_USER" --no-password --lock-wait-timeout=60000 > "$work/dump.sql"
+docker exec "$db" env | sed -nE '/^(PGDATA|POSTGRES_INITDB_ARGS|POSTGRES_HOST_AUTH_METHOD|LANG|TZ)=/p' > "$work/env"
+docker inspect --format "{{.Config.Image}} {{range .Mounts}}{{if eq .Name \"$DB_VOLUME\"}}{{.Destination}}{{end}}{{end}}" \
+    "$db" > "$work/server"
+
+restic unlock --quiet
+restic backup --quiet --tag="$DB_SERVICE" "$work" "$files"
+restic check --quiet --read-data-subset=5%
+restic forget --quiet --tag="$DB_SERVICE" --keep-within="$KEEP" --prune
+echo "Saved $DB_SERVICE and $FILES_VOLUME."
