@@ -26,6 +26,7 @@ VALUES_BY_SOURCE = {
     "client": ("yes", "ansible-core", "git,jq"),
     "subnet": ("10.1.1.0/24", "10.1.2.0/24", "10.1.3.0/24"),
     "node_disk": ("1.5", "2.5", "30.5"),
+    "network": ("open", "isolated", "open"),
     "keep": ("failed", "always", "failed"),
     "pause": ("failed:30", "failed:0.5", "failed:90"),
     "export": ("failed", "always", "failed"),
