@@ -457,3 +457,12 @@ def test_every_headline_names_traffic_that_no_longer_works(make_certificate: Mak
 def test_pass_with_unproven_data_asks_for_proof_before_faults(make_certificate: MakeCertificate) -> None:
     text = format_certificate(make_certificate(replace(COLD_BACKUP, unproven=["volume app_db"])), REPORTS)
     assert "Next  Prove the rest of the data" in text
+
+
+def test_warning_of_both_a_disaster_and_the_faults_is_shown_once(make_certificate: MakeCertificate) -> None:
+    shared, own = "manager1 started first", "manager2 started first"
+    certificate = make_certificate(replace(COLD_BACKUP, reasons=[finding(Cause.NEWER_STILL_RAN, shared)]))
+    warnings = [FaultFinding(Cause.NEWER_STILL_RAN.value, text) for text in (shared, own)]
+    report = FaultReport(DrillVerdict.RESTORES, DISASTER, warnings=warnings)
+    text = format_certificate(replace(certificate, faults=report), REPORTS)
+    assert (text.count(shared), text.count(own)) == (1, 1)
