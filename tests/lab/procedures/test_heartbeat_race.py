@@ -64,14 +64,13 @@ def certify_with_last_backup_step(product, step, **keys):
     return product.swarmdrill("certify", str(drill), f"--reports-dir={product.tmp_path}/reports", seconds=1800)
 
 
-def test_upgrade_restarts_a_falsely_down_node(product):
+def test_upgrade_blames_docker_for_a_falsely_down_node(product):
     drill, reports = write_drill(product, upgrade={"after": [PLANT_STEP]}), product.tmp_path / "reports"
     options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", f"--drill={drill}", f"--reports-dir={reports}")
     process = product.swarmdrill("upgrade", *options, seconds=1800)
     print(process.stdout, process.stderr)
-    assert process.returncode == 0
-    (line,) = json.loads((reports / "upgrade.json").read_bytes())["docker"]
-    assert f"{RACE} and stayed down, so swarmdrill restarted its Docker" in line
+    assert process.returncode == 3
+    assert RACE in " ".join(json.loads((reports / "upgrade.json").read_bytes())["reasons"])
 
 
 def test_certify_blames_docker_for_a_falsely_down_node(product):

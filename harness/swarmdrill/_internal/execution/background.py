@@ -32,6 +32,7 @@ _RESERVED_LOG_SIZE = "1MiB"  # allocated in advance for a watcher's log, in case
 _STOPPING = "stopping"
 _SHUTDOWN_OR_BOOT_STATES = {_STOPPING, "initializing", "starting"}
 WATCHERS = ("watch-engine", "free-networks")  # these run on every swarm node
+REBOOTED = message("the machine rebooted while it ran")
 _step_numbers = count(1)
 
 
@@ -134,7 +135,7 @@ def _parse_step_result(state_words: Sequence[str]) -> tuple[int, Message]:
         return int(state_words[-1]), NO_MESSAGE
     if "uploaded" in state_words:  # so there was no reboot, which would have removed the script from memory
         return 1, message("its shell was killed")
-    return 1, message("the machine rebooted while it ran")
+    return 1, REBOOTED
 
 
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:

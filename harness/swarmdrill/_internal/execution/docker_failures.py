@@ -57,9 +57,10 @@ def read_engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
 
 def find_bugs_in_logs(logs: Mapping[str, EngineLog], runs: Sequence[StepRun] = ()) -> Iterator[DockerFailure]:
     """Find engines that could not create their networks (libnetwork#1765, moby#34864)."""
-    # An engine that stays broken also explains failed restore steps in `runs`, which may have waited for a task.
+    # An engine that stays broken also explains a failed restore or upgrade step, which may have waited for a task.
     failed_phases = {run.phase for run in runs if not run.succeeded and not run.step.allow_failure}
-    step_causes = (_ABORTED_RESTORE_CAUSES | {Cause.STEP_TIMED_OUT}) if failed_phases == {"restore"} else frozenset()
+    may_have_waited = failed_phases == {"restore"} or any(phase.startswith("upgrade.") for phase in failed_phases)
+    step_causes = (_ABORTED_RESTORE_CAUSES | {Cause.STEP_TIMED_OUT}) if may_have_waited else frozenset()
     for name, log in logs.items():
         # A leftover interface conflicts with a new one. It is soon removed, so only a recent error explains a failure.
         if conflicts := [line for line in log.text.splitlines() if STALE_INTERFACE_ERROR in line]:

@@ -23,6 +23,7 @@ from swarmdrill._internal.execution.background import (
 from swarmdrill._internal.execution.error_lines import ERROR_PATTERN, find_error_lines
 from swarmdrill._internal.execution.roles import MachineRoles, current_leader
 from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
+from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.request.drill_file import Step
 
@@ -68,6 +69,7 @@ class StepRunner:
         self.runs: list[StepRun] = []
         self.remarks: list[Message] = []
         self.after_step: Callable[[], None] = lambda: None
+        self.find_leader: Callable[[Cluster], str] = current_leader  # for the variable LEADER
         self._variables, self._hide_commands = variables, hide_commands
 
     def run(
@@ -129,13 +131,13 @@ class StepRunner:
             return StepRun(phase, machine.name, step, result, started_at, ended_at=time.time())
 
         if step.order == "together":
-            run = partial(run_on_machine, current_leader(roles.cluster))
+            run = partial(run_on_machine, self.find_leader(roles.cluster))
             return list(roles.cluster.on_each(run, machines).values())
         runs = []
         for number, machine in enumerate(machines):
             if number > 0 and step.order == "rolling":
                 self._wait_ready(roles, machine)
-            runs.append(run_on_machine(current_leader(roles.cluster), machine))
+            runs.append(run_on_machine(self.find_leader(roles.cluster), machine))
         return runs
 
     def _wait_ready(self, roles: MachineRoles, machine: Machine) -> None:

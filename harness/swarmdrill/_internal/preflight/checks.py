@@ -57,6 +57,7 @@ PHASES = (
     "data.seed",
     "data.change",
     "data.traffic",
+    "upgrade.steps",
     "upgrade.before",
     "upgrade.after",
 )

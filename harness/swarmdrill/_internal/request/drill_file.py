@@ -335,19 +335,42 @@ class NodeStep(Step):
     """Ignore a failure. Otherwise a failure or timeout ends the rehearsal with NO-GO."""
 
 
-class UpgradeSection(_Section):
-    """The operator's own procedure for each node. Only `swarmdrill upgrade` uses it."""
+class UpgradeProcedureStep(Step):
+    """A step of the whole upgrade procedure, which runs once."""
 
+    timeout: fields.Seconds = 3600.0
+    """Time limit, at most one day."""
+    allow_failure: bool = False
+    """Ignore a failure. Otherwise a failure or timeout ends the rehearsal with NO-GO."""
+
+
+class UpgradeSection(_Section):
+    """The operator's own upgrade procedure, and its limits. Only `swarmdrill upgrade` uses it."""
+
+    steps: list[UpgradeProcedureStep] = []
+    """The whole procedure, including the installation, which apt offers. Not with `before`, `reboot` or `after`."""
     before: list[NodeStep] = []
-    """Runs before the lab installs the packages on a node."""
+    """The short form, for each node in turn: runs before the lab installs the packages on the node."""
     reboot: bool = False
     """Reboot the node after the installation, instead of restarting Docker."""
     after: list[NodeStep] = []
     """Runs after that restart or reboot."""
+    window: bool = False
+    """The procedure runs in a maintenance window, so it may stop all managers, or remove and redeploy a stack."""
+    max_outage: fields.Duration | None = None
+    """NO-GO if no node answers a probe for longer than this. `--max-outage` overrides it."""
+    max_failed: int | None = Field(default=None, ge=0)
+    """NO-GO if more requests fail. `--max-failed` overrides it."""
+
+    @model_validator(mode="after")
+    def _has_one_form(self) -> "UpgradeSection":
+        if self.steps and (self.before or self.reboot or self.after):
+            raise ValueError("steps is the whole procedure; remove before, reboot and after")
+        return self
 
     @property
     def has_procedure(self) -> bool:
-        return bool(self.before or self.reboot or self.after)
+        return bool(self.steps or self.before or self.reboot or self.after)
 
 
 class Probe(_Section):
@@ -729,7 +752,7 @@ class Drill(_Section):
     """How often a trial goes through backup, disaster and restore. Each further round [starts on the restored
     swarm](docs/data.md#back-up-the-restored-swarm)."""
     upgrade: UpgradeSection = UpgradeSection()
-    """[Your own procedure](docs/upgrade.md#rehearse-your-own-procedure) for each node. Only `swarmdrill upgrade` uses
+    """[Your own procedure](docs/upgrade.md#rehearse-your-own-procedure) and its limits. Only `swarmdrill upgrade` uses
     it."""
 
     _needs_backup: ClassVar = True

@@ -11,6 +11,7 @@ from fakes.simulator.daemon import IMAGE, SETTINGS, Daemon
 from fakes.simulator.files import File
 from fakes.simulator.handlers import Command
 from fakes.task_files import task_files
+from swarmdrill._internal.commands.upgrade.procedure import nodes
 from swarmdrill._internal.lab.machines.build import packages
 
 INSTALL = r".*apt-get install .*confold /var/cache/swarmdrill/(\S+)/\*\.deb"
@@ -22,7 +23,11 @@ class Packages:
     def __init__(self, project: Project) -> None:
         self.history: list[tuple[str, str]] = []  # each change of an engine: the machine and its new version
         self.effects: dict[str, Callable[[Daemon], object]] = {}  # by version: what a change to it does to a node
+        self.rebooted: list[str] = []
+        self.not_enabled: set[str] = set()  # the machines on which Docker does not start at boot
         self._installed: dict[str, str] = {}
+        self._world = project.world
+        project.patch.setattr(nodes, "install_packages", lambda *_: None)
         project.patch.setattr(packages, "download_engine_packages", lambda _: [Path("docker.deb")])
         handlers = project.handlers
         add_transfer_commands(handlers)
@@ -31,10 +36,18 @@ class Packages:
         handlers.reply(r"docker volume ls --cluster .*")
         handlers.reply(r"dpkg-query .*", "docker.io\n")
         handlers.reply(r"open-own-socket && systemctl daemon-reload|systemctl restart containerd|! mountpoint .*")
+        handlers.reply(r"set -e; cd /var/cache/swarmdrill\n.*|systemctl disable .* swarmdrill-workload.service")
+        handlers.reply(r"rm -f \S+free-networks.service; .*|touch /run/swarmdrill-\S+|trap 'kill .*|kill -STOP .*")
+        handlers.reply(r"systemctl is-system-running.*", "running\n")
+        handlers.add(r"\[ ! -e /run/swarmdrill-\S+ \] \|\| echo old", self._report_marker)
+        handlers.add(r"! systemctl is-failed --quiet docker .*", _read_start_error)
+        handlers.perform("systemctl reboot", self._reboot)
+        handlers.perform(r"apt-get install docker.io=(\S+)", self._install)
         handlers.perform(INSTALL, self._install)
         handlers.add(r"systemctl start docker.*", self._switch_version)
         handlers.perform(r"systemd-run .*swarmdrill-spare .*", lambda command: project.world.start(command.daemon))
         handlers.add(r"since=\S+\nsystemctl is-active .*", _list_images)
+        handlers.add(r"docker images --format .*", _list_image_ids)
         handlers.add("read-tasks (.*)", _read_tasks)
         handlers.perform("load-workload", lambda command: command.daemon.images.add(IMAGE))
         handlers.perform(f"mkdir -p /etc/docker; cat > {SETTINGS}", _configure)
@@ -43,6 +56,17 @@ class Packages:
     def _install(self, command: Command) -> None:
         self._installed[command.daemon.name] = command.match[1]
 
+    def _reboot(self, command: Command) -> None:
+        self.rebooted.append(command.daemon.name)
+        command.daemon.stop(self._world.now)
+        self._world.sleep(1)
+        if command.daemon.name not in self.not_enabled:
+            self._switch_version(command)
+            self._world.start(command.daemon)
+
+    def _report_marker(self, command: Command) -> str:
+        return "" if command.daemon.name in self.rebooted else "old\n"
+
     def _switch_version(self, command: Command) -> None:
         daemon = command.daemon
         if not daemon.runs and (version := self._installed.pop(daemon.name, "")):
@@ -50,6 +74,10 @@ class Packages:
             self.history.append((daemon.name, version))
             if effect := self.effects.get(version):
                 effect(daemon)
+
+
+def _read_start_error(command: Command) -> str:
+    return command.daemon.log.splitlines()[-1] if command.daemon.state == "failed" else ""
 
 
 def _configure(command: Command) -> None:
@@ -65,3 +93,7 @@ def _list_images(command: Command) -> str:
     images = [{"RepoTags": [name]} for name in daemon.images]
     info = {"Driver": "overlay2", "ServerVersion": daemon.version, "DockerRootDir": "/var/lib/docker"}
     return json.dumps([images, info, 0, str(time.time())]) if daemon.runs else ""
+
+
+def _list_image_ids(command: Command) -> str:
+    return "".join(json.dumps({"ID": name}) + "\n" for name in command.daemon.images)

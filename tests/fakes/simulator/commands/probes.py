@@ -1,6 +1,7 @@
 """The client's HTTP probes. A node answers on the ports that its own containers publish."""
 
 import json
+import math
 import time
 from urllib.parse import urlsplit
 
@@ -14,6 +15,8 @@ class HttpProbes:
     def __init__(self, world: Simulation) -> None:
         self.lag_seconds = 0.0  # how late each request is sent
         self.status = 200  # of a single request to a running service
+        self.capacity = math.inf  # above this many requests a second, they time out
+        self._rate = 0.0
         self._failing_until = 0.0
         self._world = world
         self._urls: list[str] = []
@@ -32,7 +35,9 @@ class HttpProbes:
         self._urls = []
 
     def _start(self, command: Command) -> None:
-        self._urls = [url for url, *_ in json.loads(command.stdin)["pages"]]
+        request = json.loads(command.stdin)
+        self._urls = [url for url, *_ in request["pages"]]
+        self._rate = len(self._urls) / request["interval"]
         self._lines = []
 
     def _ask_once(self, command: Command) -> str:
@@ -45,6 +50,7 @@ class HttpProbes:
         if time.time() > self._last_round_at:
             self._last_round_at = time.time()
             response = "status 500" if time.time() < self._failing_until else "good"
+            response = "timed out" if self._rate > self.capacity else response
             for index, url in enumerate(self._urls):
                 result = response if self._is_served(url) else "connection refused"
                 self._lines.append(f"{time.time()} {index} {self.lag_seconds} 0.001 {result}\n")

@@ -344,17 +344,21 @@ def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
 
 
 @pytest.mark.parametrize(
-    ("is_built_in", "rejoined", "expected"),
-    [
-        (False, [], "Fix the restore until"),
-        (False, ["worker1"], "does not have the new node ID of worker1"),
-        (True, ["worker1"], "no restore of yours"),
-    ],
+    ("rejoined", "expected"), [([], "Fix the restore until"), (["worker1"], "does not have the new node ID of worker1")]
 )
-def test_advice_for_a_failed_restore_fits_the_backup(is_built_in: bool, rejoined: list[str], expected: str) -> None:
+def test_advice_for_a_failed_restore_fits_the_backup(rejoined: list[str], expected: str) -> None:
     results = successful_upgrade(way_back=[failed_rollback(RollbackMethod.BACKUP, "worker1 is down")])
-    results.notes.has_built_in_rollback, results.notes.rejoined_workers = is_built_in, rejoined
+    results.notes.rejoined_workers = rejoined
     assert expected in decide_outcome(results).advice["no-way-back"]
+
+
+def test_failed_restore_of_the_labs_own_backup_is_unknown() -> None:
+    results = successful_upgrade(way_back=[failed_rollback(RollbackMethod.BACKUP, "worker1 is down")])
+    results.notes.has_built_in_rollback = True
+    outcome = decide_outcome(results)
+    assert outcome.verdict is Decision.UNKNOWN
+    assert "worker1 is down" in outcome.reasons[0]
+    assert "the lab's own backup" in outcome.reasons[1]
 
 
 @pytest.mark.parametrize(("second_manager", "is_covered"), [("manager1", False), ("manager2", True)])

@@ -1,5 +1,6 @@
 """Complete runs of `upgrade` on a simulated swarm, with the operator's own steps or without a backup of the state."""
 
+import time
 from pathlib import Path
 
 import pytest
@@ -9,12 +10,12 @@ from fakes.simulator.commands.probes import HttpProbes
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
 from fakes.simulator.daemon import SETTINGS
 from fakes.simulator.deviations import Deviation
-from fakes.simulator.files import File
+from fakes.simulator.files import File, ShellError
 from fakes.simulator.shell.dispatch import run
 from fakes.simulator.state_directory import SWARM
-from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base import waiting
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.commands.upgrade import own_steps, run as upgrade_run
+from swarmdrill._internal.commands.upgrade import run as upgrade_run
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.members import membership
 
@@ -30,31 +31,34 @@ def on_manager(command):
 
 DRAIN, PAUSE, ACTIVATE = (on_manager(f"update --availability {each}") for each in ("drain", "pause", "active"))
 DEMOTE, PROMOTE = on_manager("demote"), on_manager("promote")
+WAIT = {"run": "sleep 30"}
 
 
 class Rehearsal:
     def __init__(self, project):
         self.project, self.world = project, project.world
         self.packages, self.probes = Packages(project), HttpProbes(project.world)
-        self.report, self.rebooted = {}, []
+        self.report, self.rebooted = {}, self.packages.rebooted
         project.handlers.reply("ss -Hltn .*", "LISTEN")
         project.handlers.add(r'cd "\$\(data-root\)" && rm -rf (\S+) && cp -a (\S+) \1', self._copy_state)
-        project.patch.setattr(own_steps, "reboot_machines", self._reboot)
+        project.handlers.perform(r"sleep (\d+)", self._sleep)
 
     def _copy_state(self, command):
         target, source = (Path(SWARM).with_name(each) for each in command.match.groups())
         return run(self.world, command.daemon, f"rm -rf {target} && cp -a {source} {target}").stdout
 
-    def _reboot(self, cluster, machines):
-        self.rebooted += [each.name for each in machines]
-        cluster.stop_docker(machines)
-        cluster.start_docker(machines)
+    def _sleep(self, command):
+        """Let the time pass, and the lab's background threads with it."""
+        until = time.time() + int(command.match[1])
+        while time.time() < until:
+            waiting.time.sleep(1)
+            run(self.world, command.daemon, "true")  # any command makes the client send its requests
 
-    def run(self, database=None, **settings):
+    def run(self, database=None, *, options=(), **settings):
         """Return the exit code, followed by the causes of a NO-GO."""
         self.project.write_stack({"web": WEB, "db": database} if database else {"web": WEB})
         self.project.write_drill({"version": 2, "probes": [WEB_PROBE]} | settings)
-        status = self.project.run("upgrade", f"--from={OLD}", f"--to={NEW}", "--drill=drill.yaml")
+        status = self.project.run("upgrade", f"--from={OLD}", f"--to={NEW}", "--drill=drill.yaml", *options)
         self.report = self.project.read_report("upgrade.json") or {}
         return [status, *self.report.get("causes", ())]
 
@@ -99,12 +103,12 @@ def test_drain_that_moves_a_task_off_listed_data_is_a_no_go(rehearsal):
 @pytest.mark.parametrize(
     ("cause", "settings", "expected"),
     [
-        (Cause.LIVE_WRITES_LOST, {}, [1, "restart-loses-data"]),
-        (Cause.DATABASE_UNUSABLE, {}, [2]),
+        (Cause.DATA_DETACHED, {}, [3]),
+        (Cause.DATA_DETACHED, {"backup": [{"run": "true"}], "restore": [{"run": "true"}]}, [1, "restart-loses-data"]),
         (Cause.LIVE_WRITES_LOST, {"backup": [{"run": "true"}], "restore": [{"run": "true"}]}, [2]),
     ],
 )
-def test_data_that_the_built_in_backups_restart_loses_is_a_no_go(rehearsal, cause, settings, expected):
+def test_only_the_users_own_backup_can_cause_a_no_go(rehearsal, cause, settings, expected):
     failure = Reason(cause, message("database app_db: damaged"))
     rehearsal.project.patch.setattr(upgrade_run, "back_up_for_rollback", lambda _: (None, [failure]))
     assert rehearsal.run(DATABASE, data=DATA, **settings) == expected
@@ -117,22 +121,28 @@ def test_data_that_the_built_in_backups_restart_loses_is_a_no_go(rehearsal, caus
     [
         (1, {"before": [DRAIN]}, "manager1 with the availability drain instead of active"),
         (1, {"before": [PAUSE]}, "manager1 with the availability pause instead of active"),
-        (3, {"before": [DEMOTE]}, "with the role worker instead of manager"),
+        (
+            3,
+            {"before": [{"run": "docker node demote manager2", "on": "leader"}], "after": [WAIT]},
+            "with the role worker instead of manager",
+        ),
     ],
 )
 def test_node_that_the_steps_do_not_return_is_a_no_go(rehearsal, steps, expected):
-    assert rehearsal.run(upgrade=steps) == [1, "node-left-changed"]
-    (reason,) = rehearsal.report["reasons"]
-    assert expected in reason
-    assert len(rehearsal.packages.history) == 1
-    stopped_step = f"✗ step 1, {rehearsal.report['stopped_step']}: the rehearsal stopped here"
+    assert rehearsal.run(upgrade=steps) == [1, "node-left-changed"], rehearsal.report["reasons"]
+    assert expected in rehearsal.report["reasons"][0]
+    stopped_step = (
+        f"✗ step {len(rehearsal.report['steps']) + 1}, {rehearsal.report['stopped_step']}: the rehearsal stopped here"
+    )
     assert stopped_step in rehearsal.ticket
     assert stopped_step in Path("reports/upgrade.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("managers", [3])
 def test_managers_are_demoted_and_promoted_and_the_handover_is_an_election(rehearsal):
-    assert rehearsal.run(upgrade={"before": [DEMOTE], "after": [PROMOTE]}) == [0]
+    assert rehearsal.run(upgrade={"before": [DEMOTE, WAIT], "after": [PROMOTE, WAIT]}) == [0], rehearsal.report[
+        "reasons"
+    ]
     assert [each["leaderless"] is not None for each in rehearsal.report["steps"]] == [False, False, True]
 
 
@@ -195,10 +205,7 @@ def test_lab_does_not_unlock_for_the_steps(rehearsal):
 
 
 def test_failed_reboot_is_no_verdict(rehearsal):
-    def fail(*_):
-        raise LabBroken(message("the container is gone"))
-
-    rehearsal.project.patch.setattr(own_steps, "reboot_machines", fail)
+    rehearsal.project.handlers.reply("systemctl reboot")
     assert rehearsal.run(upgrade={"before": [DRAIN], "reboot": True}) == [3]
 
 
@@ -232,3 +239,150 @@ def test_certify_still_needs_a_backup(rehearsal, capsys):
     rehearsal.project.write_drill({"upgrade": {"reboot": True}})
     assert rehearsal.project.run("certify", "--check") == 2
     assert "only `swarmdrill upgrade` can use this drill" in capsys.readouterr().err
+
+
+INSTALL_NEW = f"apt-get install docker.io={NEW}"
+STOP, START = "systemctl stop docker.socket docker", "systemctl start docker"
+RESTART = f"{STOP}\n{START}"
+REMOVE_STACK = {"run": "docker stack rm app\nsleep 20", "on": "manager1"}
+
+
+def upgrade_node(name, pause=0):
+    return {"run": f"{INSTALL_NEW}\n{RESTART}\nsleep {pause}", "on": name}
+
+
+@pytest.mark.parametrize("managers", [3])
+def test_whole_procedure_runs_once_and_the_outcome_records_it(rehearsal):
+    steps = [upgrade_node(f"manager{number}", pause=30) for number in (3, 1, 2)]
+    assert rehearsal.run(upgrade={"steps": steps}) == [0], rehearsal.report["reasons"]
+    assert rehearsal.packages.history[:3] == [("manager3", NEW), ("manager1", NEW), ("manager2", NEW)]
+    commands = rehearsal.report["commands"]
+    assert [(command["run"], command["machines"]) for command in commands] == [(s["run"], [s["on"]]) for s in steps]
+    assert rehearsal.report["procedure_seconds"] == pytest.approx(sum(c["seconds"] for c in commands), abs=1)
+    assert [downtime["service"] for downtime in rehearsal.report["downtime"]] == ["app_web"]
+    assert "management commands on managers with different versions" in rehearsal.report["not_covered"]
+    assert [rollback["works"] for rollback in rehearsal.report["way_back"]] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("command", "cause", "reason"),
+    [
+        (INSTALL_NEW, "not-upgraded", f"manager1 runs Docker {OLD} instead of {NEW}"),
+        (f"{INSTALL_NEW}\n{STOP}", "left-stopped", "Docker is not running on manager1"),
+    ],
+)
+def test_lab_neither_restarts_nor_starts_docker(rehearsal, command, cause, reason):
+    assert rehearsal.run(upgrade={"steps": [{"run": command}]}) == [1, cause]
+    assert rehearsal.report["reasons"] == [reason]
+
+
+@pytest.mark.parametrize("workers", [1])
+def test_node_whose_docker_is_not_enabled_stays_down_after_its_reboot(rehearsal):
+    rehearsal.packages.not_enabled.add("worker1")
+    assert rehearsal.run(upgrade={"reboot": True}) == [1, "left-stopped"]
+
+
+@pytest.mark.parametrize("managers", [3])
+@pytest.mark.parametrize(("window", "expected"), [(False, [1, "majority-stopped"]), (True, [0])])
+def test_stopping_a_majority_needs_a_window(rehearsal, window, expected):
+    steps = [{"run": f"{INSTALL_NEW}\n{STOP}"}, {"run": "sleep 6", "on": "client"}, {"run": START}]
+    assert rehearsal.run(upgrade={"steps": steps, "window": window}) == expected
+
+
+@pytest.mark.parametrize(("window", "expected"), [(False, [1, "no-window"]), (True, [0])])
+def test_redeploying_a_stack_needs_a_window(rehearsal, window, expected):
+    deploy = {"run": f"docker stack deploy --compose-file {Path('compose.yaml').resolve()} app"}
+    steps = [REMOVE_STACK, upgrade_node("manager1", pause=20), deploy]
+    assert rehearsal.run(upgrade={"steps": steps, "window": window}) == expected, rehearsal.report["reasons"]
+    (downtime,) = rehearsal.report["downtime"]
+    assert downtime["longest"] > 30
+
+
+@pytest.mark.parametrize(
+    ("limits", "options", "expected"),
+    [
+        ({"upgrade": {"max_outage": "10s"}}, (), [1, "over-limit"]),
+        ({"upgrade": {"max_failed": 0}}, (), [1, "over-limit"]),
+        ({"upgrade": {"max_outage": "10s"}}, ("--max-outage=5m",), [0]),
+        ({"upgrade": {}, "targets": {"service_outage": "10s"}}, (), [0]),
+    ],
+)
+def test_limits_come_from_the_upgrade_section_or_the_options(rehearsal, limits, options, expected):
+    steps = [{"run": f"{INSTALL_NEW}\n{STOP}\nsleep 30\n{START}"}]
+    settings = limits | {"upgrade": limits["upgrade"] | {"steps": steps}}
+    assert rehearsal.run(options=options, **settings) == expected, rehearsal.report["reasons"]
+
+
+@pytest.mark.parametrize(("is_stopping", "expected"), [(False, [1, "engine-crashed"]), (True, [0])])
+def test_crash_is_a_no_go_although_the_procedure_restarts_the_engine(rehearsal, is_stopping, expected):
+    def crash(command):
+        if is_stopping:
+            command.daemon.says("Processing signal 'terminated'", rehearsal.world.now)
+        command.daemon.log += "panic: runtime error: index out of range\n"
+
+    rehearsal.project.handlers.perform("crash", crash)
+    assert rehearsal.run(upgrade={"steps": [{"run": "crash"}, upgrade_node("manager1")]}) == expected
+
+
+def test_images_that_the_new_version_hides_are_supplied_while_the_procedure_runs(rehearsal):
+    has_image = []
+    rehearsal.packages.effects[NEW] = lambda daemon: daemon.images.clear()
+    rehearsal.project.handlers.perform("look", lambda command: has_image.append(bool(command.daemon.images)))
+    assert rehearsal.run(upgrade={"steps": [upgrade_node("manager1", pause=10), {"run": "look"}]}) == [0]
+    assert has_image == [True]
+    assert "manager1 can pull nginx:latest" in rehearsal.report["assumptions"][0]
+
+
+@pytest.mark.parametrize(
+    ("error", "expected", "words"),
+    [
+        ("Error response from daemon: node manager1 is ambiguous (2 matches found)", [3], "moby#46167"),
+        ("Error response from daemon: node manager7 not found", [1, "own-step-failed"], "manager7"),
+    ],
+)
+def test_step_that_a_known_docker_bug_fails_is_unknown(rehearsal, error, expected, words):
+    rehearsal.project.refuse("docker node update --availability active .*", error)
+    assert rehearsal.run(upgrade={"after": [ACTIVATE]}) == expected
+    assert words in rehearsal.report["reasons"][0]
+
+
+def test_package_that_the_lab_does_not_offer_is_a_bad_request(rehearsal, capsys):
+    rehearsal.project.refuse("apt-get install docker-ce", "E: Unable to locate package docker-ce")
+    assert rehearsal.run(upgrade={"steps": [{"run": "apt-get install docker-ce"}]}) == [2]
+    assert "add +docker to both versions" in capsys.readouterr().err
+
+
+def test_versions_that_apt_cannot_install_in_place_are_refused(rehearsal, capsys):
+    def refuse(_):
+        raise ShellError("unmet dependencies")
+
+    rehearsal.project.handlers.add(r".* --simulate \S+", refuse)
+    assert rehearsal.run(upgrade={"steps": [upgrade_node("manager1")]}) == [2]
+    assert f"apt cannot install Docker {NEW} over {OLD}" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("section", "options", "expected"),
+    [({"reboot": True}, (), "remove before, reboot and after"), ({}, ("--order=together",), "do not apply")],
+)
+def test_whole_procedure_takes_no_other_order(rehearsal, capsys, section, options, expected):
+    assert rehearsal.run(options=options, upgrade={"steps": [FAIL]} | section) == [2]
+    assert expected in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("managers", [3])
+def test_built_in_backup_stops_no_engine(rehearsal):
+    starts = []
+    rehearsal.project.when("run your", lambda: starts.extend(d.starts for d in rehearsal.world.daemons.values()))
+    before = [daemon.starts for daemon in rehearsal.world.daemons.values()]
+    assert rehearsal.run(UNPINNED, data=DATA, upgrade={"steps": [FAIL]}) == [1, "own-step-failed"]
+    assert starts == before
+
+
+@pytest.mark.parametrize(("capacity", "rate"), [(100, 30), (5, 3), (0.1, None)])
+def test_load_is_lowered_until_the_application_serves_it(rehearsal, capacity, rate):
+    rehearsal.project.when("find the load", lambda: setattr(rehearsal.probes, "capacity", capacity))
+    assert rehearsal.run(upgrade={"steps": [upgrade_node("manager1")]}) == ([0] if rate else [2])
+    if rate:
+        assert rehearsal.report["baseline"]["rate"] == rate
+        assert f"load: {rate} requests a second; before the first step, none of" in rehearsal.ticket

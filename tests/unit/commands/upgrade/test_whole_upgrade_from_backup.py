@@ -18,10 +18,10 @@ from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy, assign_nodes
 from swarmdrill._internal.request.drill_file import read_drill
 
-# Like the built-in drill, this one leaves it to the rehearsal to start the managers.
+# Like the built-in drill, this one leaves it to the rehearsal to start the managers after the restore.
 STOP = {"run": "systemctl stop docker.socket docker"}
 DRILL = {
-    "backup": [STOP, {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}],
+    "backup": [{"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}],
     "restore": [STOP, {"run": f"rm -rf {SWARM} && cp -a /root/state {SWARM}"}],
     "probes": [WEB_PROBE],
 }
@@ -128,12 +128,12 @@ def test_lab_failure_during_the_restore_gives_no_verdict(rehearsal):
     assert "the lab broke" in rehearsal.lines("reasons")
 
 
-def test_service_that_swarm_may_not_restart_is_restarted_after_the_backup_and_the_restore(rehearsal):
+def test_service_that_swarm_may_not_restart_is_restarted_after_the_restore(rehearsal):
     rehearsal.project.docker("service create --name blog --restart-condition on-failure private/blog:1")
     updated = []
     rehearsal.project.handlers.add("docker POST .*", lambda command: updated.append(json.loads(command.stdin)["Name"]))
     assert rehearsal.run() == 0
-    assert updated == ["blog", "shop", "blog", "blog"]  # the first two adapt the services to the lab
+    assert updated == ["blog", "shop", "blog"]  # the first two adapt the services to the lab
 
 
 @pytest.mark.parametrize(("error", "status"), [("", 0), ("exec format error", 2)])

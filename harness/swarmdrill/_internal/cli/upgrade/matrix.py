@@ -43,7 +43,7 @@ def _build_jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[B
     drill = options.load_upgrade_drill(arguments)
     lab_settings = replace(derive_settings(drill, arguments, engine=versions[0]), engine=versions[0])
     swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(versions) - 1)
-    request = options.build_request(arguments, versions, swarm_size)
+    request = options.build_request(arguments, versions, swarm_size, drill.spec.upgrade)
     resolved_engines = {"pair": None, "before": versions[0], "via": versions[1:-1], "after": versions[-1]}
     fingerprint = batches.fingerprint_request(
         drill, lab_settings, arguments, **resolved_engines, order=request.order, moves=request.moves

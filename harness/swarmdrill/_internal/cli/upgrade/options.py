@@ -14,10 +14,10 @@ from swarmdrill._internal.cli.duration_options import parse_duration
 from swarmdrill._internal.cli.upgrade.preflight import read_daemon_json
 from swarmdrill._internal.cli.upgrade.stack_drill import build_stack_drill, build_swarm_copy_drill
 from swarmdrill._internal.cli.upgrade.user_drill import read_user_drill
-from swarmdrill._internal.commands.upgrade.move_plan import MemberOrder, SwarmSize
+from swarmdrill._internal.commands.upgrade.move_plan import MemberOrder, Move, Moves, SwarmSize
 from swarmdrill._internal.commands.upgrade.request import Depth, UpgradeRequest
 from swarmdrill._internal.lab.machines.build import releases
-from swarmdrill._internal.request.drill_file import LoadedDrill, read_drill
+from swarmdrill._internal.request.drill_file import LoadedDrill, UpgradeSection, read_drill
 
 WORKLOAD_DIRECTORY = locations.INTERNAL_DIRECTORY / "commands" / "upgrade" / "workload"
 Choice = TypeVar("Choice", MemberOrder, Depth)
@@ -42,12 +42,12 @@ def resolve_engines(arguments: argparse.Namespace, settings: Settings) -> tuple[
 
 
 def build_request(
-    arguments: argparse.Namespace, engine_names: tuple[str, ...], swarm_size: SwarmSize
+    arguments: argparse.Namespace, engine_names: tuple[str, ...], swarm_size: SwarmSize, section: UpgradeSection
 ) -> UpgradeRequest:
     """Build the request: the engines, the moves (steps on single nodes) and the limits. Raises UsageProblem."""
     if (arguments.max_failed or 0) < 0:
         raise UsageProblem(message("--max-failed {number}: expected 0 or more", number=arguments.max_failed))
-    max_outage = None
+    max_outage = section.max_outage
     if arguments.max_outage is not None:
         max_outage = parse_duration("--max-outage", arguments.max_outage, "5s or 1m").total_seconds()
     order = _parse_choice(MemberOrder, "--order", arguments.order or MemberOrder.FOLLOWERS_FIRST)
@@ -56,7 +56,14 @@ def build_request(
     if arguments.trials is not None and (order is not MemberOrder.RANDOM or arguments.trials < 1):
         error = message("--trials {number}: expected 1 or more, together with --order=random", number=arguments.trials)
         raise UsageProblem(error)
-    if arguments.moves is None:
+    moves: Moves
+    if section.steps:
+        if arguments.order or arguments.moves is not None or arguments.via:
+            raise UsageProblem(
+                message("upgrade.steps is the whole procedure, so --order, --moves and --via do not apply")
+            )
+        moves, order_name = (Move(swarm_size.roles),), str(message("your procedure"))
+    elif arguments.moves is None:
         moves, order_name = swarm_size.generate_moves(order, arguments.seed), order.value
     else:
         moves, order_name = swarm_size.parse_moves(arguments.moves), "moves as given"
@@ -67,7 +74,8 @@ def build_request(
         depth=_parse_choice(Depth, "--depth", arguments.depth),
         seed=arguments.seed,
         max_outage=max_outage,
-        max_failed=arguments.max_failed,
+        max_failed=section.max_failed if arguments.max_failed is None else arguments.max_failed,
+        has_own_order=bool(section.steps),
         daemon_json=read_daemon_json(arguments),
         allow_failing=tuple(arguments.allow_failing),
     )

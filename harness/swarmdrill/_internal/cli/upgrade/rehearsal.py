@@ -23,7 +23,7 @@ from swarmdrill._internal.cli.upgrade.verdict_summary import summarize_plan
 from swarmdrill._internal.commands.upgrade.decision import RunMetadata, build_outcome, decide
 from swarmdrill._internal.commands.upgrade.failure_risks import with_deployed_names
 from swarmdrill._internal.commands.upgrade.job import UpgradeJob, UpgradePlan, UpgradeResults
-from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize, format_moves
+from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, UpgradeOutcome
 from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult, missing_backup_check
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import with_shared_storage
@@ -72,7 +72,7 @@ def run(arguments: argparse.Namespace, settings: Settings, previous_digest: str)
     lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
     arguments.daemon_json = lab_settings.daemon_json  # fill in --daemon-json from the drill file or environment
     swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(target_versions))
-    request = options.build_request(arguments, versions, swarm_size)
+    request = options.build_request(arguments, versions, swarm_size, drill.spec.upgrade)
     request = builds.choose_builds(request, lab_settings, is_offline=arguments.plan)
     results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))  # filled in from here on
     results.notes.not_covered += _describe_substitute_builds(arguments, versions)
@@ -99,7 +99,7 @@ def run(arguments: argparse.Namespace, settings: Settings, previous_digest: str)
     plan_lines += map(localized, builds.describe_builds(request))
     print(*plan_lines, sep="\n", flush=True)
     if arguments.plan:
-        command_result.publish(summarize_plan(plan_lines, {"versions": versions, "moves": format_moves(request.moves)}))
+        command_result.publish(summarize_plan(plan_lines, {"versions": versions, "moves": request.describe_moves()}))
         return ExitStatus.GOOD
 
     engine_choice.require_upgradable([*map(request.build_of, versions)])

@@ -21,9 +21,9 @@ def read_user_drill(path: Path, *, has_request_limits: bool) -> LoadedDrill:
     """
     loaded = read_drill(path, model=UpgradeDrill)
     drill = loaded.spec
-    if not restores_state(drill):  # the built-in rollback keeps every id
-        drill = drill.model_copy(update={"judge": drill.judge.model_copy(update={"ids": "same"})})
-    if not any(each.http for each in drill.probes) and not has_request_limits and drill.judge.ids == "same":
+    has_request_limits |= drill.upgrade.max_outage is not None or drill.upgrade.max_failed is not None
+    is_redeployed = restores_state(drill) and drill.judge.ids == "any"
+    if not any(each.http for each in drill.probes) and not has_request_limits and not is_redeployed:
         built_in = read_built_in_drill()
         (stack,) = built_in.spec.stacks
         stacks = [*drill.all_stacks, stack.model_copy(update={"file": str(built_in.resolve_path(stack.file))})]
@@ -54,8 +54,8 @@ def require_usable_steps(declared: DeclaredData, settings: Settings) -> None:
     """Raise UsageProblem if a step under `upgrade` names a node or a service that the lab will not have."""
     drill = declared.drill
     problems = [*find_unknown_step_nodes(drill, settings)] if drill.spec.upgrade.has_procedure else []
-    for key, steps in (("before", drill.spec.upgrade.before), ("after", drill.spec.upgrade.after)):
-        for number, step in enumerate(steps):
+    for key in ("steps", "before", "after"):
+        for number, step in enumerate(getattr(drill.spec.upgrade, key)):
             if step.service is not None and len(declared.resolve_services(step.service)) != 1:
                 text = message(
                     "{option} {word}: choose {choices:,}",

@@ -47,18 +47,19 @@ def find_changes(
     seconds: float = RECOVERY_SECONDS,
     conclusive_keys: Collection[str] = (),
     times: RecoveryTimes | None = None,
+    same_ids: bool = True,
 ) -> Iterator[Reason]:
     """Yield each way in which the swarm differs from `before`. Replaced machines may have new node ids.
 
-    `times` receives the progress of the recovery. Raises ConditionNotMet, after the findings,
-    if the swarm's objects cannot be read.
+    `times` receives the progress of the recovery. Without `same_ids`, objects may have been created again.
+    Raises ConditionNotMet, after the findings, if the swarm's objects cannot be read.
     """
     context = deployment.context
     stage = message("compare the swarm with the baseline")
     # Marks are the configs that the monitor keeps creating. A missing one is a lost write.
     marks = tuple(each.name for each in context.monitor.timed_writes)
     expected = replace(deployment.baseline, state=before, marks=marks)  # what the swarm must contain
-    baseline = Baseline(expected, data=context.data_tracker.baseline)  # that, plus the data in its volumes
+    baseline = Baseline(expected, same_ids, data=context.data_tracker.baseline)  # that, plus the data in its volumes
     observer = create_observer(deployment, time.time())
     record_times = partial(times.record, baseline) if times else lambda _: None
     checkpoint = check_recovery(

@@ -16,10 +16,8 @@ from swarmdrill._internal.commands.upgrade.load import (
     REQUESTS_PER_SECOND,
     RESOLUTION_SECONDS,
     is_overloaded,
-    rate_divisor,
 )
 from swarmdrill._internal.commands.upgrade.mixed_versions import SERVICE_COMMANDS
-from swarmdrill._internal.commands.upgrade.move_plan import format_moves
 from swarmdrill._internal.commands.upgrade.outcome import (
     FORMAT,
     Decision,
@@ -73,18 +71,32 @@ ADVICE_BY_CAUSE = {  # by the cause of a NO-GO
     ),
     "not-repaired": message("Back up each node's volumes first: an interrupted upgrade may require a new node."),
     "over-limit": message("Add replicas to stateless services only, upgrade fewer nodes at once, or relax the limit."),
+    "majority-stopped": message(
+        "Upgrade one manager at a time, and wait until it is reachable before you continue. If the swarm may be "
+        "unmanageable meanwhile, declare a maintenance window with `window: true` under `upgrade`."
+    ),
+    "engine-crashed": message("Look that error up in Docker's issues, and rehearse with a version that fixes it."),
     StopCause.STEP_FAILED.value: message(
-        "Fix this step's first error; the transcript has its output. A step runs on the node that is being upgraded, "
-        "unless `on` names another target. For commands that need a manager, use `on: other-manager`."
+        "Fix this step's first error; the transcript has its output. A command that changes the swarm must run on a "
+        "manager, and fails during an election, so make the step retry it."
     ),
     StopCause.NODE_NOT_RETURNED.value: message(
-        "Undo the change in a step under upgrade.after, with `on: other-manager`: "
-        "`docker node update --availability active $UPGRADE_NODE` after a drain or a pause, or "
-        "`docker node promote $UPGRADE_NODE` after a demotion."
+        "Undo the change after the node's upgrade, on a manager: `docker node update --availability active NODE` "
+        "after a drain or a pause, or `docker node promote NODE` after a demotion."
     ),
     StopCause.LEFT_LOCKED.value: message(
-        "Unlock each manager in the first step under upgrade.after: "
-        "`[ $ROLE = worker ] || echo $UNLOCK_KEY | docker swarm unlock`."
+        "Unlock each manager as soon as its Docker has restarted: `echo $UNLOCK_KEY | docker swarm unlock`."
+    ),
+    StopCause.LEFT_STOPPED.value: message(
+        "Start Docker after the installation. To have it start after a reboot, run `systemctl enable docker`."
+    ),
+    StopCause.NOT_UPGRADED.value: message(
+        "Make the procedure install the new packages on every node, and then restart Docker or reboot. "
+        "`apt-get upgrade` keeps back a package that needs a new one; `apt-get install` and `dist-upgrade` do not."
+    ),
+    StopCause.NO_WINDOW.value: message(
+        "Leave the stacks in place during the upgrade, or declare a maintenance window with `window: true` under "
+        "`upgrade`."
     ),
     StopCause.LEFT_DATA.value: message("Pin each service with local data to the node that holds it."),
     StopCause.RESTART_LOSES_DATA.value: RESTART_LOSS_ADVICE,
@@ -226,7 +238,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         engines={name: _describe_engine(source, notes.runtimes.get(name)) for name, source in metadata.engines.items()},
         order=request.order,
         seed=request.seed,
-        moves=format_moves(request.moves),
+        moves=request.describe_moves(),
         depth=request.depth.value,
         lab=dict(metadata.lab),
         files=dict(metadata.files),
@@ -255,6 +267,12 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         missing_images=notes.missing_images,
         missing_proof=list(notes.missing_proof),
         tasks=notes.tasks,
+        drill=notes.drill_name,
+        baseline=notes.baseline,
+        downtime=list(notes.downtime),
+        commands=notes.commands,
+        procedure_seconds=notes.procedure_seconds,
+        window=notes.has_window,
         stopped_step=results.stop.step_title if results.stop else "",
         warnings=[*_find_moves_from_data(results), *dict.fromkeys(_find_rollback_warnings(results, decision.verdict))],
     )
@@ -320,12 +338,14 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
         for problem in problems:
             text = message("{who}: {problem}", who=title, problem=problem.finding.text)
             finding = difference_finding(text) if problem.cause in _CONCLUSIVE_CAUSES else timeout_finding(text)
-            finding = replace(finding, specific_advice=problem.finding.specific_advice)
+            finding = replace(finding, specific_advice=problem.finding.specific_advice or _advise_on_loss(problem))
             yield replace(problem, finding=finding, lag_seconds=lag_seconds)
         lost_node = next((each.identity for each in problems if each.cause == "not-back"), "")
         if results.lost_quorum(step):
             text = message("{who}: management outage of {seconds:.0f} s", who=title, seconds=step.unmanaged)
             yield _Failure("quorum-lost", timeout_finding(text), lag_seconds, follows_from=lost_node)
+    for incident in results.notes.incidents:
+        yield _Failure(incident.cause, incident.finding, follows_from=lost_node)
     if stop := results.stop:  # conclusive, because the lab was ruled out before the stop
         for text in stop.reasons:
             yield _Failure(stop.cause.value, replace(difference_finding(text), specific_advice=stop.advice or None))
@@ -336,10 +356,8 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
             cause = lost_node if _can_follow_from_lost_node(change.cause) else ""
             yield replace(change, cause="changed", follows_from=change.follows_from or cause)
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
-    for rollback in results.rollbacks:
-        if rollback.way is RollbackMethod.BACKUP and not rollback.works:  # BACKUP: the one from before the upgrade
-            step_number, error = rollback.after, rollback.found
-            text = message("rollback from the backup failed after step {n}: {why}", n=step_number, why=error)
+    if not results.notes.has_built_in_rollback:  # the lab's own backup is no part of the procedure
+        for text in _describe_failed_restores(results):
             advice = _advise_on_rollback(results.notes)
             yield _Failure("no-way-back", replace(difference_finding(text), specific_advice=advice))
     for each in results.interruptions:
@@ -352,13 +370,20 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
             yield _Failure("over-limit", timeout_finding(text), lag_seconds)
 
 
+def _advise_on_loss(problem: _Failure) -> Message | None:
+    """Return the advice for data that a step lost. The usual advice for its cause is about a restore."""
+    is_loss = problem.cause in DATA_CAUSES - {Cause.DATABASE_UNUSABLE, Cause.DATA_WRONG_NODE}
+    return RESTART_LOSS_ADVICE if is_loss else None
+
+
+def _describe_failed_restores(results: UpgradeResults) -> Iterator[Message]:
+    for rollback in results.rollbacks:
+        if rollback.way is RollbackMethod.BACKUP and not rollback.works:  # BACKUP: the one from before the upgrade
+            yield message("rollback from the backup failed after step {n}: {why}", n=rollback.after, why=rollback.found)
+
+
 def _advise_on_rollback(notes: UpgradeNotes) -> Message | None:
     """Return the advice for a failed restore, unless it is the usual one: to fix the user's restore with `certify`."""
-    if notes.has_built_in_rollback:
-        return message(
-            "This rollback used the built-in backup of the managers' state, and no restore of yours. Fix any other "
-            "failure first. If there is none, do not rely on such a backup to undo this upgrade."
-        )
     if notes.rejoined_workers:
         return message(
             "The backup does not have the new node ID of {machines:,}. In your restore, make each such worker leave "
@@ -421,7 +446,8 @@ def _is_near_a_limit(results: UpgradeResults) -> bool:
     if limits.max_outage is not None and abs(requests.longest_outage_seconds - limits.max_outage) <= margin_seconds:
         return True
     # --max-failed may be met now, but be exceeded if the requests that a stall held back had failed.
-    requests_per_second = REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
+    baseline = results.notes.baseline
+    requests_per_second = baseline.rate if baseline else REQUESTS_PER_SECOND
     unsent_requests = _longest_stall_seconds(results) * requests_per_second
     return limits.max_failed is not None and 0 <= limits.max_failed - requests.failed < unsent_requests
 
@@ -453,6 +479,12 @@ def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
         yield message("monitoring stopped early for {names:,}", names=results.load.unmonitored_targets)
     if not any(each.way is RollbackMethod.BACKUP for each in results.rollbacks):
         yield message("the pre-upgrade backup was not restored")
+    if results.notes.has_built_in_rollback and (failed_restores := [*_describe_failed_restores(results)]):
+        yield from failed_restores
+        yield message(
+            "That rollback used the lab's own backup of the managers' state, so it says nothing about your procedure. "
+            "Do not rely on such a backup to undo this upgrade. To test your own, add it to the drill."
+        )
     if results.ending.early_end_reason:
         yield message("--depth=full ended early: {why}", why=results.ending.early_end_reason)
     if _was_whole_run_overloaded(results):

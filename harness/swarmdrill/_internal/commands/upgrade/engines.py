@@ -78,13 +78,8 @@ class DockerInstaller:
     def cluster(self) -> Cluster:
         return self.context.cluster
 
-    def change_engine(
-        self, machines: Sequence[Machine], engine: str, activate: Callable[[Sequence[Machine]], None] | None = None
-    ) -> EngineChange:
-        """Install an engine on the nodes in parallel and wait for the managers. Raises LabBroken.
-
-        `activate` takes the place of the restart after the installation.
-        """
+    def change_engine(self, machines: Sequence[Machine], engine: str) -> EngineChange:
+        """Install an engine on the nodes in parallel and wait for the managers. Raises LabBroken."""
         replacement_reason = self.stage_packages(machines, engine)
         if self.image_tracker:
             self.image_tracker.refresh(machines)
@@ -95,18 +90,15 @@ class DockerInstaller:
         problem = NO_MESSAGE
         try:
             if replacement_reason:
-                self._replace_nodes(machines, engine)
+                self.replace_nodes(machines, engine)
+                self.start(machines)
             else:
-                with trace.phase("replace the packages on {machines:,}", machines=machines):
-                    self.cluster.on_each(partial(self.install, engine=engine), machines)
+                self.install_on(machines, engine)
                 # The leaderless time counts from the watch's start, so it must not include an installation that
                 # stopped no engine and caused no election. In that case, start a new watch for the restart.
                 has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)  # `taken`: faults
                 if not has_stopped_engine and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
-            if activate:
-                activate(machines)
-            elif not replacement_reason:
                 self.restart(machines)
             self.wait_ready(machines)
         except ConditionNotMet as why:
@@ -169,6 +161,11 @@ class DockerInstaller:
         error = dependency_errors[0] if dependency_errors else simulation.stderr.strip()
         return message("{machine} reported: {words}", machine=machine, words=error)
 
+    def install_on(self, machines: Sequence[Machine], engine: str) -> None:
+        """Replace the nodes' packages in parallel. Raises as `install` does."""
+        with trace.phase("replace the packages on {machines:,}", machines=machines):
+            self.cluster.on_each(partial(self.install, engine=engine), machines)
+
     def install(self, machine: Machine, engine: str) -> None:
         """Replace a running node's packages. Raises ConditionNotMet with apt's error, or LabBroken for a lab fault."""
         line = f"{APT_INSTALL} {PACKAGE_DIRECTORY}/{engine}/*.deb"
@@ -222,12 +219,6 @@ class DockerInstaller:
             error = _last_line(machine.engine_log(log_position) or machine.shell.quietly(_FAILED_UNIT_COMMANDS))
             raise ConditionNotMet(message("Docker does not start on {machine}: {words}", machine=machine, words=error))
 
-    def restart_without_gossip(self, machine: Machine) -> None:
-        """Restart and unlock a manager if it lacks gossip after somebody else's unlock."""
-        if not self._wait_for_gossip_port(machine):
-            self._stop_without_gossip(machine)
-            self._start(machine)
-
     def _start(self, machine: Machine) -> None:
         """Start and unlock one engine. Restart it if it does not open the gossip port after the unlock."""
         for restarts in range(MAX_GOSSIP_RESTARTS + 1):
@@ -273,7 +264,7 @@ class DockerInstaller:
             raise UsageProblem(message("Docker {name} cannot be installed on these nodes: {why}", name=engine, why=why))
         upgrade.prepare_engine_image(self.cluster, self.build_of(engine))
 
-    def _replace_nodes(self, machines: Sequence[Machine], engine: str) -> None:
+    def replace_nodes(self, machines: Sequence[Machine], engine: str) -> None:
         """Replace the nodes, keeping their state, files and configuration."""
         context = self.context
         try:
@@ -297,7 +288,6 @@ class DockerInstaller:
         if self.prepare_replacement:
             self.cluster.stop_docker(machines)
             self.cluster.on_each(self.prepare_replacement, machines)
-        self.start(machines)
 
     def _list_paths_to_preserve(self, machines: Sequence[Machine]) -> list[str]:
         """Return the paths to copy to a new node: `KEPT_DIRECTORIES`, and any volume or bind mount elsewhere."""

@@ -9,8 +9,11 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_message
 from swarmdrill._internal.commands.upgrade.left_data import LeftData
 from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import (
+    Downtime,
     Interruption,
+    LoadBaseline,
     MissingImage,
+    RehearsedCommand,
     Requests,
     RollbackResult,
     TaskComparison,
@@ -63,6 +66,9 @@ class StopCause(StrEnum):
     STEP_FAILED = "own-step-failed"
     NODE_NOT_RETURNED = "node-left-changed"
     LEFT_LOCKED = "left-locked"
+    LEFT_STOPPED = "left-stopped"
+    NOT_UPGRADED = "not-upgraded"
+    NO_WINDOW = "no-window"
     LEFT_DATA = "left-data"
     RESTART_LOSES_DATA = "restart-loses-data"
 
@@ -73,6 +79,14 @@ class Stop:
     reasons: Sequence[Message]
     advice: Message = NO_MESSAGE  # if it is more specific than that for the cause
     step_title: Message = NO_MESSAGE  # empty if no upgrade step had begun
+
+
+@dataclass(frozen=True)
+class Incident:
+    """A cause of a NO-GO that was seen while the operator's procedure ran, even if the swarm has recovered from it."""
+
+    cause: str
+    finding: Reason
 
 
 class UpgradeStopped(SwarmdrillError, AssertionError):
@@ -111,6 +125,13 @@ class UpgradeNotes:
     missing_proof: Sequence[MissingProof] = ()
     left_data: LeftData = field(default_factory=LeftData)
     tasks: TaskComparison | None = None
+    drill_name: str = ""
+    has_window: bool = False
+    baseline: LoadBaseline | None = None
+    downtime: Sequence[Downtime] = ()
+    commands: list[RehearsedCommand] = field(default_factory=list)
+    procedure_seconds: float | None = None  # None unless the operator's own procedure ran
+    incidents: list[Incident] = field(default_factory=list)
     has_built_in_rollback: bool = False  # whether the rollback does without a restore of the user's
     rejoined_workers: Sequence[str] = ()  # those with a new node id, which the pre-upgrade backup does not have
 
@@ -134,6 +155,8 @@ class UpgradeResults:
 
     def lost_quorum(self, step: UpgradeStep) -> bool:
         """Whether a step that stopped only a minority of the managers left the swarm unmanageable for too long."""
+        if self.notes.procedure_seconds is not None:  # the lab did not choose which managers stop; see `incidents`
+            return False
         stopped_manager_count = len([name for name in step.machines if name.startswith("manager")])
         is_minority = stopped_manager_count < self.plan.swarm_size.managers / 2
         allowed_seconds = self.speed.election_seconds  # LEADERLESS_SECONDS, scaled to the lab's speed

@@ -11,6 +11,7 @@ from swarmdrill._internal.pipeline.monitoring import availability
 from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, Monitor, Sample, Samples, find_outages
 
 REQUESTS_PER_SECOND = 30.0  # enough to see an outage of 0.1 s at three machines, with under a tenth of a processor
+SETUP_REQUESTS_PER_SECOND = 5.0  # until it is known what the application can serve
 _EMULATED_RATE_DIVISOR = 8.0  # 12 requests a second saturate three emulated managers on two cores
 SILENCE_SECONDS = 5.0  # a target without a sample for this long is no longer being monitored
 RESOLUTION_SECONDS = availability.RESOLUTION_SECONDS

@@ -73,6 +73,47 @@ class Requests:
 
 
 @dataclass(frozen=True, config=_FORBID_EXTRA)
+class LoadBaseline:
+    """The load of the rehearsal, in requests a second, and how the application served it for `seconds` beforehand."""
+
+    rate: float
+    seconds: float
+    requests: Requests
+
+
+@dataclass(frozen=True, config=_FORBID_EXTRA)
+class Downtime:
+    """The seconds in which a service had no running, healthy task: in all, and at the longest. Read once a second."""
+
+    service: str
+    seconds: float
+    longest: float
+    recovered: bool
+
+
+@dataclass(frozen=True, config=_FORBID_EXTRA)
+class RehearsedCommand:
+    """One run of a step under `upgrade` in the drill file.
+
+    Args:
+        phase: its key, such as upgrade.steps.
+        name, run: as in the drill file.
+        on: its target or service, as in the drill file.
+        machines: where it ran.
+        node: the value of UPGRADE_NODE; empty for upgrade.steps.
+    """
+
+    phase: str
+    name: Text
+    run: Text
+    on: str
+    machines: Sequence[str]
+    node: str
+    seconds: float
+    succeeded: bool
+
+
+@dataclass(frozen=True, config=_FORBID_EXTRA)
 class Call:
     """A management command, the manager that ran it, and its error, if any."""
 
@@ -294,6 +335,18 @@ class UpgradeOutcome:
     """How the upgrade changed the services' tasks. It does not affect the verdict."""
     stopped_step: Text = ""
     """The step in which the rehearsal stopped. It follows the last of `steps`, and has no measurements."""
+    drill: Text = ""
+    """The drill's name."""
+    baseline: LoadBaseline | None = None
+    """The load, as measured before the first step."""
+    downtime: Sequence[Downtime] = Field(default_factory=list)
+    """Each service's downtime, from the first step until the swarm had recovered or the rehearsal stopped."""
+    commands: Sequence[RehearsedCommand] = Field(default_factory=list)
+    """The operator's own steps, in the order in which they ran."""
+    procedure_seconds: float | None = None
+    """The time from the first of the operator's own steps to the last; None for the built-in procedure."""
+    window: bool = False
+    """Whether the drill declares a maintenance window."""
 
     @property
     def point_of_no_return(self) -> int | None:

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from swarmdrill._internal.commands.upgrade.move_plan import Move
+from swarmdrill._internal.commands.upgrade.move_plan import Move, format_moves
 
 
 class Depth(StrEnum):
@@ -29,6 +29,11 @@ class UpgradeRequest:
     allow_failing: tuple[str, ...] = ()  # the services that need not run before the upgrade
     # The release to install for a target, where that is not the one of its name: it has another containerd.
     builds: Mapping[str, str] = field(default_factory=dict, hash=False)
+    has_own_order: bool = False  # the drill's steps choose the order, and `moves` has one move of all nodes
+
+    def describe_moves(self) -> str:
+        """Return the value of --moves that repeats the plan; empty if that option does not apply."""
+        return "" if self.has_own_order else format_moves(self.moves)
 
     def build_of(self, engine: str) -> str:
         return self.builds.get(engine, engine)

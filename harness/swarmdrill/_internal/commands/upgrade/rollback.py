@@ -75,6 +75,7 @@ class RollbackTester:
     overload_guard: OverloadGuard  # raises LabBroken for failures that the lab explains
     original_engine: str
     results: list[RollbackResult]
+    same_ids: bool = True  # False if the upgrade may have created objects again, which a downgrade does not undo
     _old_engine_read_state: bool | None = None  # whether the old engine could load the state intact; None if unknown
     _check_seconds: float = 0.0  # of the traffic and the control, which are no part of the rollback
 
@@ -136,7 +137,8 @@ class RollbackTester:
             self._old_engine_read_state = False if has_rejected else None
             return [timeout_finding(problem)]
         # Even fields that the newer API omitted must match.
-        differences = list(find_changes(self._deployment, before, self.installer.rejoined, times=times))
+        rejoined = self.installer.rejoined
+        differences = list(find_changes(self._deployment, before, rejoined, times=times, same_ids=self.same_ids))
         # Timeouts only show that something did not recover. Any other difference means lost or altered state.
         self._old_engine_read_state = all(map(is_timeout, differences))
         return differences

@@ -3,6 +3,7 @@
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from copy import copy
 from dataclasses import replace
 from functools import partial
 
@@ -27,25 +28,27 @@ from swarmdrill._internal.commands.upgrade.job import (
     UpgradeStopped,
 )
 from swarmdrill._internal.commands.upgrade.left_data import advise_on_restart_loss
+from swarmdrill._internal.commands.upgrade.load_baseline import calibrate_load
 from swarmdrill._internal.commands.upgrade.move_plan import Move
 from swarmdrill._internal.commands.upgrade.outcome import Call, UpgradeStep
-from swarmdrill._internal.commands.upgrade.own_steps import OwnProcedure
 from swarmdrill._internal.commands.upgrade.preflight.checks import run_preflight_checks
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import (
     read_lab,
     with_declared_replicas,
     with_shared_storage,
 )
+from swarmdrill._internal.commands.upgrade.procedure.nodes import offer_packages
+from swarmdrill._internal.commands.upgrade.procedure.stage import ProcedureStage
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.commands.upgrade.restored import origin
 from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback
 from swarmdrill._internal.commands.upgrade.task_moves import TaskMoves
+from swarmdrill._internal.commands.upgrade.watch import SwarmWatch, measure_downtime
 from swarmdrill._internal.execution.docker_failures import find_bugs_in_logs, is_secrets_remount_race, read_engine_logs
 from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.execution.procedure import StepsProcedure
 from swarmdrill._internal.execution.roles import current_leader, wait_for_leader
 from swarmdrill._internal.judge.attribution import timeout_finding
-from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.database_results import list_delays, list_ignored
 from swarmdrill._internal.judge.missing_proof import find_missing_proof_of_rollback
 from swarmdrill._internal.judge.reasons import Cause
@@ -65,11 +68,11 @@ from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.pipeline.restore_stage import RestorePoint
 from swarmdrill._internal.preflight.share_checks import describe_storage
 from swarmdrill._internal.request.disaster_traits import restores_state
+from swarmdrill._internal.request.drill_file import Drill
 from swarmdrill._internal.request.stacks.guessed_roles import describe_guessed_roles
 
 # With fewer managers, losing one loses the quorum.
 MIN_MANAGERS_TO_INTERRUPT = 3
-_DATA_LOSSES = DATA_CAUSES - {Cause.DATABASE_UNUSABLE}  # a server that does not answer may still have its data
 # The engine of each machine after each successful step, by step number.
 _EngineHistory = Mapping[int, Mapping[str, str]]
 
@@ -82,6 +85,8 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     request, notes = results.plan.request, results.notes
     results.speed = LabSpeed(cluster.lab.plan().pace, upgrade.max_leaderless_seconds(cluster))  # pace: slowdown factor
     context = _create_context(drill_request, cluster, client, results)
+    same_ids = _must_keep_ids(drill_request.drill.spec)
+    notes.drill_name, notes.has_window = context.spec.name, context.spec.upgrade.window
     notes.not_covered += _describe_untested_procedure(context)
     notes.assumptions += describe_storage(context.declared, context.cluster)
     notes.assumptions += describe_guessed_roles(context.spec, drill_request.stacks)
@@ -106,26 +111,34 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
             cluster_volumes = _run_preflight(deployment, results)
             images.refresh(cluster.machines)  # a backup that restarts Docker applies a changed daemon.json
             task_moves = TaskMoves.start(context, notes.left_data)
-            restore_point = _back_up(deployment, task_moves)
+            restore_point = _back_up(deployment, task_moves, is_built_in=notes.has_built_in_rollback)
         membership = _read_membership(cluster, notes.not_covered)
         if cluster_volumes:
             notes.not_covered.append(message("the contents and rollback of cluster volumes (only names are compared)"))
         tasks_before = task_changes.read_tasks(cluster, cluster.machines)
+        with _attributing_early_timeouts(cluster):
+            notes.baseline = calibrate_load(deployment)
         began = time.time()
         placements = comparison.read_placements(cluster)  # the nodes on which each service's tasks run
         # Upgrade the nodes, and compare the result with the baseline.
-        engine_history = _run_steps(installer, deployment, membership, task_moves, results)
+        engine_history = _upgrade(installer, deployment, membership, task_moves, results)
         notes.rejoined_workers = [each.name for each in cluster.workers if each.name in installer.rejoined]
         with _attributing_changes(cluster, results):
             results.load = _measure_load(deployment, results.steps, began)
             results.comparison = _compare_with_baseline(
-                deployment, restore_point, cluster_volumes, placements, results, rejoined=installer.rejoined
+                deployment,
+                restore_point,
+                cluster_volumes,
+                placements,
+                results,
+                rejoined=installer.rejoined,
+                same_ids=same_ids,
             )
         tasks_after = task_changes.read_upgraded_tasks(cluster, results.steps, request.versions)
         notes.tasks = task_changes.compare_tasks(tasks_before, tasks_after)
         # Test the rollback from the last step. At full depth, also test the earlier steps and interruptions.
         overload_guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
-        rollback_tester = RollbackTester(installer, overload_guard, request.versions[0], results.rollbacks)
+        rollback_tester = RollbackTester(installer, overload_guard, request.versions[0], results.rollbacks, same_ids)
         rollback_works = rollback_tester.test_rollback(len(results.steps), restore_point)
         early_end_reason = NO_MESSAGE
         if rollback_works and request.depth is Depth.FULL:
@@ -155,13 +168,23 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
 def _create_context(
     drill_request: DrillRequest, cluster: Cluster, client: Machine, results: UpgradeResults
 ) -> DrillContext:
+    drill = drill_request.drill
+    if not restores_state(drill.spec):  # the built-in rollback keeps every id
+        drill = copy(drill)
+        drill.spec = drill.spec.model_copy(update={"judge": drill.spec.judge.model_copy(update={"ids": "same"})})
+    drill_request = replace(drill_request, drill=drill)
     context = DrillContext.create(drill_request, cluster, client, ignored_fields=VERSION_SPECIFIC_FIELDS)
     context.journal.checkpoints = results.notes.checkpoints
-    context.monitor.requests_per_second = load.REQUESTS_PER_SECOND
+    context.monitor.requests_per_second = load.SETUP_REQUESTS_PER_SECOND
     context.monitor.interval_factor = load.rate_divisor(results.speed.pace)
     # Do not scale the timeout with the lab's pace, or a stalled request would not count as an outage.
     context.monitor.timeout_seconds = REQUEST_TIMEOUT_SECONDS
     return context
+
+
+def _must_keep_ids(drill: Drill) -> bool:
+    """Whether the objects must have their old ids after the upgrade. Only the operator's steps may recreate them."""
+    return not drill.upgrade.has_procedure or (drill.judge.ids == "same" and not drill.upgrade.window)
 
 
 def _describe_untested_procedure(context: DrillContext) -> Iterator[Message]:
@@ -169,11 +192,11 @@ def _describe_untested_procedure(context: DrillContext) -> Iterator[Message]:
     if not section.has_procedure:
         yield message("draining and rebooting nodes (add your own steps under `upgrade` in a drill file)")
         return
-    if not section.reboot:
+    if not section.reboot and not section.steps:
         yield message("rebooting nodes (upgrade.reboot)")
     elif not context.cluster.hypervisor.is_available:
         yield message("a new kernel, and the boot of a real host (a container node keeps this host's kernel)")
-    yield message("going on to the next node before the swarm has recovered (the lab always waits for that)")
+    yield message("tests of the swarm between two nodes' upgrades (only the built-in procedure has them)")
     yield message("your own steps during a rollback (the lab downgrades all nodes at once)")
 
 
@@ -181,6 +204,9 @@ def _fetch_engines(installer: DockerInstaller, versions: Sequence[str]) -> None:
     """Download all packages in advance, and build a node image for each target that cannot be installed in place."""
     for name in versions:
         packages.download_engine_packages(releases.find_release(installer.build_of(name)))
+    if installer.context.spec.upgrade.steps:
+        offer_packages(installer, original=versions[0], target=versions[-1])
+        return
     for name in versions[1:]:  # the lab already runs the first version
         why_not_in_place = installer.stage_packages(installer.cluster.machines, name)  # empty on success
         if why_not_in_place:
@@ -204,15 +230,16 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
     if swarm_copy:
         on_failures = partial(require_excused, context, results)
         results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer, on_failures)
-    mixed_versions.start_spare_engine(context.roles.client)  # it later tests joining a mixed-version swarm
+    if not context.spec.upgrade.has_procedure:
+        mixed_versions.start_spare_engine(context.roles.client)  # it later tests joining a mixed-version swarm
     deployment = deploy_workload(context, probe_restarts_last=True, has_own_history=bool(swarm_copy))
     results.notes.not_covered += context.substitutions
     require_excused(context, results, find_startup_errors(deployment, is_swarm_copy=bool(swarm_copy)))
     if context.spec.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
+    results.notes.has_built_in_rollback = context.request.drill.is_generated or not restores_state(context.spec)
     if not swarm_copy and restores_state(context.spec):
         return deployment
-    results.notes.has_built_in_rollback = True
     steps = context.procedure if swarm_copy else StepsProcedure(read_built_in_drill().spec, context.step_runner)
     procedure = origin.AutoStartingProcedure(steps, installer, deployment.baseline)
     return replace(deployment, context=replace(context, procedure=procedure))
@@ -230,25 +257,25 @@ def _run_preflight(deployment: Deployment, results: UpgradeResults) -> Sequence[
     return facts.cluster_volume_names
 
 
-def _back_up(deployment: Deployment, task_moves: TaskMoves) -> RestorePoint:
+def _back_up(deployment: Deployment, task_moves: TaskMoves, *, is_built_in: bool) -> RestorePoint:
     restore_point, failures = back_up_for_rollback(deployment)
-    # The built-in backup restarts Docker as an upgrade does, so moved tasks and lost data are no fault of a backup.
-    is_built_in = deployment.context.request.drill.is_generated or not restores_state(deployment.context.spec)
-    if not failures or is_built_in:
+    context = deployment.context
+    if not is_built_in and not failures:
         task_moves.check(message("during the backup"))
-    if failures:
-        text = message("the pre-upgrade backup failed: {why:;}", why=[each.text for each in failures])
-        require_healthy_lab(deployment.context.cluster, [text], reasons=failures)
-        if any(failure.cause is Cause.DATA_WRONG_NODE for failure in failures):
-            task_moves.check(message("during the backup"))
-        # Whatever restarted its task, an anonymous volume would not survive the upgrade either.
-        inevitable = _DATA_LOSSES if is_built_in else {Cause.DATA_DETACHED}
-        if losses := [failure for failure in failures if failure.cause in inevitable]:
-            what = message("data did not survive a restart of Docker: {why:;}", why=[loss.text for loss in losses])
-            advice = advise_on_restart_loss(losses, deployment.context.data_tracker.baseline)
-            raise UpgradeStopped(StopCause.RESTART_LOSES_DATA, [what], advice)
-        raise UsageProblem(text)
-    return restore_point
+    if not failures:
+        return restore_point
+    text = message("the pre-upgrade backup failed: {why:;}", why=[each.text for each in failures])
+    require_healthy_lab(context.cluster, [text], reasons=failures)
+    if is_built_in:  # it stops nothing, and is no part of the user's procedure
+        raise LabBroken(text)
+    if any(failure.cause is Cause.DATA_WRONG_NODE for failure in failures):
+        task_moves.check(message("during the backup"))
+    # Whatever restarted its task, an anonymous volume would not survive the upgrade either.
+    if losses := [failure for failure in failures if failure.cause is Cause.DATA_DETACHED]:
+        what = message("data did not survive a restart of Docker: {why:;}", why=[loss.text for loss in losses])
+        advice = advise_on_restart_loss(losses, context.data_tracker.baseline)
+        raise UpgradeStopped(StopCause.RESTART_LOSES_DATA, [what], advice)
+    raise UsageProblem(text)
 
 
 def _read_membership(cluster: Cluster, not_covered: list[Message]) -> comparison.Membership:
@@ -261,6 +288,26 @@ def _read_membership(cluster: Cluster, not_covered: list[Message]) -> comparison
         text = message("the ingress network on {machines:,} (not joined before the upgrade)", machines=not_joined)
         not_covered.append(text)
     return membership
+
+
+def _upgrade(
+    installer: DockerInstaller,
+    deployment: Deployment,
+    membership: comparison.Membership,
+    task_moves: TaskMoves,
+    results: UpgradeResults,
+) -> _EngineHistory:
+    """Run the operator's procedure or the built-in one, and record each service's downtime."""
+    watch = SwarmWatch(deployment.context)
+    try:
+        with watch.running():
+            if deployment.context.spec.upgrade.has_procedure:
+                return ProcedureStage(installer, deployment, membership, task_moves, watch, results).run()
+            return _run_steps(installer, deployment, membership, task_moves, results)
+    finally:
+        services = deployment.baseline.services or {}
+        servers = [name for name, service in services.items() if service.running and service.mode != "job"]
+        results.notes.downtime = measure_downtime(watch.sightings, watch.sightings[0].serving.intersection(servers))
 
 
 def _run_steps(
@@ -284,7 +331,6 @@ def _run_steps(
             machines = [machine_by_role[each] for each in move.roles]
             engine = plan.request.versions[version_index]
             step = _run_step(installer, deployment, move, machines, engine, task_moves=task_moves, results=results)
-            membership = membership.with_new_ids(installer.rejoined)
             if step.problem:  # a node did not recover, so the node list may be unreadable
                 with suppress(ConditionNotMet):  # the step already reports that outage
                     if current_leader(cluster):
@@ -324,12 +370,10 @@ def _run_step(
     includes_leader = current_leader(cluster) in (*names, "")  # "" is an unknown leader, which may be any of them
     calls: Sequence[Call] = ()  # the management commands that were tried after the change
     failures: dict[str, str] = {}  # the text of each failed workload check, by its cause
-    section = installer.context.spec.upgrade
     check_moves = partial(task_moves.check, message("in step {number}", number=len(results.steps) + 1))
-    procedure = OwnProcedure(installer, after_step=check_moves) if section.has_procedure else installer
     stage = message("{machines:,} to {version}", machines=names, version=engine)
     with _upgrading(machines, engine, stage):
-        change = procedure.change_engine(machines, engine)
+        change = installer.change_engine(machines, engine)
         if change.problem:
             trace.fail_step(change.problem)
             with suppress(UpgradeStopped):  # the lost node is the cause, and its rollback is still of interest
@@ -365,7 +409,6 @@ def _run_step(
         back=move.is_downgrade,  # whether the step went back to an older version
         led=includes_leader,  # whether one of the machines led the swarm
         failures=failures,
-        rebooted=section.reboot,
         discovery_recovery_seconds=None if discovery_at is None else round(discovery_at - began, 1),
     )
 
@@ -411,6 +454,7 @@ def _compare_with_baseline(
     results: UpgradeResults,
     *,
     rejoined: Collection[str],
+    same_ids: bool,
 ) -> ComparisonResult:
     """Compare the upgraded swarm with the baseline, and add the differences or a timeout to `results.changes`."""
     cluster = deployment.context.cluster
@@ -422,7 +466,7 @@ def _compare_with_baseline(
     try:
         with trace.step("compare the swarm with the baseline"):
             results.changes += comparison.find_changes(
-                deployment, restore_point.state, rejoined, seconds=seconds, conclusive_keys=known
+                deployment, restore_point.state, rejoined, seconds=seconds, conclusive_keys=known, same_ids=same_ids
             )
             results.changes += comparison.find_lost_volumes(cluster, cluster_volumes)
         is_complete = True

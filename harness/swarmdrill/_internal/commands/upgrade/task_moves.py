@@ -38,6 +38,10 @@ class TaskMoves:
         if not any(list_local_data(data)) or not (leader := current_leader(cluster)):
             return  # without a leader, no task moves
         self.left_data.observe(data, read_placements(cluster), when, self._find_replacements(leader))
+        self.require_none()
+
+    def require_none(self) -> None:
+        """Raise UpgradeStopped if a service was seen away from its data."""
         if self.left_data.failures:
             raise UpgradeStopped(StopCause.LEFT_DATA, [*self.left_data.failures.values()], self.left_data.advise())
 

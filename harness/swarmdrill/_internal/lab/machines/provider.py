@@ -45,10 +45,13 @@ class Hypervisor(Protocol):
 
 @runtime_checkable
 class RestartingProvider(Protocol):
-    """A provider whose machines cannot reboot by themselves."""
+    """A provider that must help its machines to come back from a reboot."""
 
-    def restart(self, lab: str, machines: Sequence[str], shutdown_seconds: float) -> Mapping[str, int]:
-        """Shut the machines down and start them again. Return the new ssh port of each. Raises LabBroken."""
+    def restart_after_reboot(self, lab: str, machines: Sequence[str], *, enabled: bool) -> None:
+        """Set whether a machine that reboots itself starts again. Raises LabBroken."""
+
+    def read_ssh_ports(self, lab: str) -> Mapping[str, int]:
+        """Return the ssh port of each running machine, which a reboot can change. Raises LabBroken."""
 
 
 class Provider(Protocol):

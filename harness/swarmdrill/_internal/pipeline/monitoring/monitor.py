@@ -122,6 +122,7 @@ class Monitor:
     mark_file: Path  # receives the content of a mark
     requests_per_second: float = REQUESTS_PER_SECOND
     interval_factor: float = 1.0  # lengthens all intervals
+    max_interval_seconds: float = field(default=MAX_INTERVAL_SECONDS, kw_only=True)
     management_samples: list[Sample] = field(default_factory=list)  # each passes if a leader had a quorum
     exec_samples: dict[str, list[Sample]] = field(default_factory=dict)
     timed_writes: list[TimedWrite] = field(default_factory=list)  # the marks that were written
@@ -231,10 +232,20 @@ class Monitor:
         self._network_probe_names = series_names
         self._network_samples = {name: [] for name in series_names}
         if checks:
-            interval = min(len(checks) / self.requests_per_second, MAX_INTERVAL_SECONDS) * self.interval_factor
             self._network_probes_started_at = time.time()
-            request = {"interval": interval, "timeout": self.timeout_seconds, "pages": checks}
+            request = {"interval": self.request_interval_seconds, "timeout": self.timeout_seconds, "pages": checks}
             start_watcher(self.client, "ask-pages", json.dumps(request))
+
+    @property
+    def request_interval_seconds(self) -> float:
+        """The time between two requests to one target."""
+        interval = len(self._network_probe_names) / self.requests_per_second
+        return min(interval, self.max_interval_seconds) * self.interval_factor
+
+    @property
+    def nodes(self) -> Sequence[Row]:
+        """The nodes, as a leader last listed them."""
+        return self._nodes
 
     @property
     def is_running(self) -> bool:

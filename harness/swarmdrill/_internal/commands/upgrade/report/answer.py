@@ -65,6 +65,14 @@ def _describe_costs(outcome: UpgradeOutcome) -> Iterator[Message]:
     """Yield what the upgrade cost the swarm's users. The requests alone miss every service without a probe."""
     if failing := [f"{each.name} ({each.after})" for each in outcome.services if each.ok is False]:
         yield message("still down or degraded after the upgrade: {services:,}", services=failing)
+    if baseline := outcome.baseline:
+        yield message(
+            "load: {rate:g} requests a second; before the first step, none of {sent} failed, and half took under "
+            "{milliseconds:.0f} ms",
+            rate=baseline.rate,
+            sent=baseline.requests.sent,
+            milliseconds=max(baseline.requests.median * 1000, 1),
+        )
     # A run that ended early has no totals, but its steps have their own.
     measured = [outcome.requests] if outcome.requests.sent else [step.requests for step in outcome.steps]
     if sent := sum(each.sent for each in measured):
@@ -74,6 +82,9 @@ def _describe_costs(outcome: UpgradeOutcome) -> Iterator[Message]:
         if longest := max(each.longest_outage_seconds for each in measured):
             outage = message("longest outage on the probed ports: {seconds:.1f} s", seconds=longest)
         yield message("{each:;}", each=[count, outage])
+    if stopped := [each for each in outcome.downtime if each.seconds]:
+        times = [message("{service} for {seconds:.0f} s", service=one.service, seconds=one.seconds) for one in stopped]
+        yield message("without a running task: {services:,}", services=times)
     if unmanaged := max((step.unmanaged for step in outcome.steps), default=0):
         yield message("longest management outage: {seconds:.1f} s", seconds=unmanaged)
     if outcome.steps:

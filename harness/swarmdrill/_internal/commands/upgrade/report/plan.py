@@ -1,6 +1,7 @@
 """Render the output of `upgrade --plan`: a tree of the stages and steps that the rehearsal would run."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import reduce
 
 from swarmdrill._internal.base.languages import localized
@@ -50,7 +51,15 @@ def render_plan(
         (message("compare all objects and acknowledged writes with the baseline"), ()),
         (rollback_title, rollbacks),
     ]
-    if own_steps and own_steps.has_procedure:
+    if own_steps and own_steps.steps:
+        stages[2] = (
+            message("run your procedure under load, then check the swarm"),
+            [*map(_describe_step, own_steps.steps)],
+        )
+    elif own_steps and own_steps.has_procedure:
+        moves = tuple(replace(move, tests_mixed_versions=False) for move in request.moves)
+        title = message("run your procedure under load, then check the swarm")
+        stages[2] = (title, [*_describe_steps(replace(request, moves=moves), size)])
         stages.insert(3, (message("your procedure for each node"), [*_describe_own_steps(own_steps)]))
     if is_full:
         stages.append((message("test interrupted upgrades"), _INTERRUPTIONS))
@@ -59,20 +68,22 @@ def render_plan(
     order, seed = str(request.order), request.seed
     yield message("Docker {way} ({swarm}), {order}, seed {seed}", way=versions, swarm=swarm, order=order, seed=seed)
     yield from _draw_tree(stages)
-    yield message("repeat this plan: --moves={moves}", moves=format_moves(request.moves))
+    if not request.has_own_order:
+        yield message("repeat this plan: --moves={moves}", moves=format_moves(request.moves))
+
+
+def _describe_step(step: Step) -> Message:
+    return message("{machines:,}: {line}", machines=[step.service or step.on], line=title_of(step))
 
 
 def _describe_own_steps(section: UpgradeSection) -> Iterator[Message]:
-    def describe(step: Step) -> Message:
-        return message("{machines:,}: {line}", machines=[step.service or step.on], line=title_of(step))
-
-    yield from map(describe, section.before)
+    yield from map(_describe_step, section.before)
     yield (
         message("install the packages and reboot")
         if section.reboot
         else message("install the packages and restart Docker")
     )
-    yield from map(describe, section.after)
+    yield from map(_describe_step, section.after)
 
 
 def _draw_tree(stages: Sequence[tuple[Message, Sequence[Message]]]) -> Iterator[str]:

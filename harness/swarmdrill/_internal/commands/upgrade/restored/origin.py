@@ -32,7 +32,7 @@ from swarmdrill._internal.observe.observer import read_node_ids, read_user_objec
 _ROUTE_SCRIPT_PATH = "/usr/local/sbin/backup-addresses"
 _SYSTEMD_DROP_IN = "/etc/systemd/system/docker.service.d/backup-addresses.conf"
 _DATA_NOT_COVERED = message("volume data, plugins, standalone containers and updates in progress")
-_SCRIPTS_NOT_COVERED = message("your backup scripts (the rollback restores a cold copy of the lab's managers)")
+_SCRIPTS_NOT_COVERED = message("your backup scripts (the rollback restores a copy of the lab's managers)")
 _TRAFFIC_NOT_COVERED = message(
     "requests to your services (failed requests and service outages are those of swarmdrill_probe)"
 )
@@ -168,14 +168,14 @@ def _readmit_workers(cluster: Cluster, new_ids: Mapping[str, str]) -> None:
 
 @dataclass(frozen=True)
 class AutoStartingProcedure:
-    """Wraps a procedure (`steps`), then starts and unlocks the managers from here, so no node needs the unlock key."""
+    """Wraps a procedure (`steps`), and after its restore starts and unlocks the managers, so no node needs the key."""
 
     steps: UserProcedure
     installer: DockerInstaller
     baseline: Observation
 
     def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:
-        return self._resume_swarm(self.steps.backup(roles))
+        return self.steps.backup(roles)
 
     def restore(self, roles: MachineRoles) -> tuple[StepRun, ...]:
         return self._resume_swarm(self.steps.restore(roles))

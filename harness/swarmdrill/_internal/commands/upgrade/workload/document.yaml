@@ -1,11 +1,14 @@
-# The backup and restore procedure for --stack: a cold copy, as in Docker's documentation.
+# The backup and restore procedure for --stack: a copy of each manager's state.
 version: 2
 name: the upgrade
 stack: compose.yaml
+# Docker is frozen for a moment instead of being stopped, which would restart or move the tasks.
 backup:
-  - run: systemctl stop docker.socket docker
-  - run: rm -rf /srv/backup && cp -a "$(data-root)/swarm" /srv/backup
-  - run: systemctl start docker
+  - name: copy the swarm's state
+    run: |
+      trap 'kill -CONT $(cat /run/docker.pid)' EXIT
+      kill -STOP $(cat /run/docker.pid)
+      rm -rf /srv/backup && cp -a "$(data-root)/swarm" /srv/backup
 keep: [/srv/backup]
 restore:
   - run: systemctl stop docker.socket docker

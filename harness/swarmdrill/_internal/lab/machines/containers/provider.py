@@ -3,6 +3,7 @@
 import csv
 import io
 import json
+import re
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
@@ -282,14 +283,16 @@ class Containers:
             logs[name] = f"{log.stdout}{log.stderr}".strip()
         return logs
 
-    def restart(self, lab: str, machines: Sequence[str], shutdown_seconds: float) -> dict[str, int]:
-        """Restart the machines' containers, which their own reboot would only end. Return the new ssh ports."""
-        containers = {name: _name_prefix(lab) + name for name in machines}
-        timeout = shutdown_seconds + CALL_TIMEOUT_SECONDS
-        self.host.docker("stop", "-t", f"{shutdown_seconds:.0f}", *containers.values(), timeout=timeout)
-        self.host.docker("start", *containers.values())
-        addresses = {name: self.host.docker("port", container, "22/tcp") for name, container in containers.items()}
-        return {name: int(address.rpartition(":")[2]) for name, address in addresses.items()}
+    def restart_after_reboot(self, lab: str, machines: Sequence[str], *, enabled: bool) -> None:
+        """Set the containers' restart policy. A reboot ends a container with a status other than 0 (reboot(2))."""
+        policy = "on-failure" if enabled else "no"
+        self.host.docker("update", f"--restart={policy}", *(_name_prefix(lab) + name for name in machines))
+
+    def read_ssh_ports(self, lab: str) -> dict[str, int]:
+        """Return the ssh port of each running machine. The engine chooses a new one at every start."""
+        listing = self.host.docker("ps", "--filter", f"label={LAB_LABEL}={lab}", "--format", "{{.Names}} {{.Ports}}")
+        published = re.findall(rf"(?m)^{re.escape(_name_prefix(lab))}(\S+) .*:(\d+)->22/tcp", listing)
+        return {name: int(port) for name, port in published}
 
     def remove_lab(self, lab: str, directory: str | None) -> None:
         """Remove the lab's containers, networks and volumes, in dependency order."""

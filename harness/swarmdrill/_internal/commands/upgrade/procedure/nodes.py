@@ -1,0 +1,116 @@
+"""Make the nodes behave as servers do: apt offers Docker's packages, and no unit of the lab starts Docker."""
+
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
+
+from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.background import repeating
+from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
+from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.upgrade.engines import INSTALL_SECONDS, PACKAGE_DIRECTORY, DockerInstaller
+from swarmdrill._internal.execution.background import start_watcher, stop_watcher
+from swarmdrill._internal.execution.prerequisites import install_packages
+from swarmdrill._internal.execution.steps import StepRun
+from swarmdrill._internal.lab.faults import reboot
+from swarmdrill._internal.lab.machines.build import sources
+from swarmdrill._internal.lab.swarm.api.lists import IMAGES
+from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.replies import DaemonError
+from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed
+
+# Index the staged packages, and make them apt's only source. The hook keeps the lab's own socket in a replaced unit.
+_OFFER_PACKAGES = f"""set -e; cd {PACKAGE_DIRECTORY}
+for file in */*.deb; do
+    dpkg-deb --field "$file"
+    printf 'Filename: %s\\nSize: %s\\n' "$file" "$(stat --format=%s "$file")"
+    printf 'SHA256: %s\\n\\n' "$(sha256sum < "$file" | cut -d' ' -f1)"
+done > Packages
+rm -f /etc/apt/sources.list.d/*
+echo 'deb [trusted=yes] file:{PACKAGE_DIRECTORY} ./' > /etc/apt/sources.list
+echo 'DPkg::Post-Invoke {{ "open-own-socket 2>/dev/null && systemctl daemon-reload || true"; }};' \\
+    > /etc/apt/apt.conf.d/90swarmdrill
+apt-get update --quiet"""
+# This unit loads the built-in image, and for that it starts Docker at every boot.
+_DISABLE_IMAGE_LOADER = "systemctl disable --now --quiet swarmdrill-workload.service"
+_REPAIRING_WATCHER = "free-networks"
+_IMAGE_POLL_SECONDS = 2
+# The words of apt-get, and of Ansible's apt module.
+_UNKNOWN_PACKAGE = re.compile(
+    r"Unable to locate package (\S+)|Package '(\S+)' has no installation candidate|No package matching '(\S+)'"
+)
+
+
+def offer_packages(installer: DockerInstaller, original: str, target: str) -> None:
+    """Give each node an apt source with both engines. Raises UsageProblem if apt cannot install the target."""
+    cluster = installer.cluster
+    with trace.phase("offer the packages of Docker {version} to apt", version=target):
+        if why := installer.stage_packages(cluster.machines, target):
+            problem = message(
+                "upgrade.steps cannot be rehearsed, because apt cannot install Docker {new} over {old}: {why}. "
+                "Choose versions for the same Debian release, or use upgrade.before and upgrade.after, with which "
+                "the lab replaces the node.",
+                new=target,
+                old=original,
+                why=why,
+            )
+            raise UsageProblem(problem)
+        installer.stage_packages(cluster.machines, original)
+        if sources.has_apt():
+            install_packages(["python3-apt"], cluster, cluster.machines)  # for Ansible's apt module
+        cluster.on_each(lambda machine: machine.run(_OFFER_PACKAGES, timeout=INSTALL_SECONDS), cluster.machines)
+
+
+def require_packages_offered(runs: Sequence[StepRun]) -> None:
+    """Raise UnmetStepNeed if one of these failed steps asked for a package that only production's sources have."""
+    for run in runs:
+        if found := _UNKNOWN_PACKAGE.search("\n".join([*run.result.error_lines, run.result.output_tail])):
+            problem = message(
+                "The step `{line}` installs {package}, but the lab's apt source has only the engines of --from and "
+                "--to. For Docker's own packages, add +docker to both versions. List any other under lab.packages.",
+                line=run.title,
+                package=next(filter(None, found.groups())),
+            )
+            raise UnmetStepNeed(problem)
+
+
+def leave_to_procedure(cluster: Cluster, machines: Sequence[Machine]) -> None:
+    """Let the machines reboot themselves, and turn off the lab's units that start or repair Docker."""
+
+    def prepare(machine: Machine) -> None:
+        machine.shell.quietly(_DISABLE_IMAGE_LOADER)
+        stop_watcher(machine, _REPAIRING_WATCHER)
+
+    cluster.on_each(prepare, machines)
+    reboot.allow_reboots(cluster, machines)
+
+
+@contextmanager
+def left_to_procedure(installer: DockerInstaller) -> Iterator[None]:
+    """Leave the nodes to the block, and only supply lost images. Afterwards, wait for any node that still reboots."""
+    cluster = installer.cluster
+    leave_to_procedure(cluster, cluster.machines)
+    images = _ImageSupplier(installer)
+    images.poll()
+    with reboot.following_reboots(cluster), repeating(images.poll, _IMAGE_POLL_SECONDS):
+        yield
+    cluster.on_each(lambda machine: start_watcher(machine, _REPAIRING_WATCHER), cluster.machines)
+
+
+@dataclass
+class _ImageSupplier:
+    """Loads the images that vanish from a node, in place of the registry from which production would pull them."""
+
+    installer: DockerInstaller
+    _ids_by_machine: dict[str, set[str]] = field(default_factory=dict)
+
+    def poll(self) -> None:
+        for machine in self.installer.cluster.machines:
+            with suppress(LabBroken, DaemonError, ConditionNotMet):  # the next poll tries again
+                reply = machine.engine.listed(IMAGES, timeout=_IMAGE_POLL_SECONDS)
+                ids = {image["ID"] for image in reply.rows()}
+                if self._ids_by_machine.get(machine.name, set()) - ids:
+                    self.installer.reload_lost_images([machine])
+                self._ids_by_machine[machine.name] = ids
