@@ -402,6 +402,15 @@ def test_node_restore_does_not_leave_out_a_listed_path_unasked(node):
     assert node.run("restore.sh", f"--skip={node.directory}/gone", "--skip=uploads", "fetch") == 0, node.output
 
 
+def test_node_restore_takes_files_and_dumps_from_their_own_snapshots(node):
+    files = {"id": "of-files", "tags": ["files"], "paths": [f"{node.directory}/docker/volumes/uploads/_data"]}
+    dump = {"id": "of-dump", "tags": ["database:db"], "paths": ["/dump"]}
+    node.set(name="worker1", snapshots=[{"time": "2026-03-01T02:30:00Z", **part} for part in (files, dump)])
+    node.run("restore.sh", "--overwrite", "fetch")  # the stand-ins cannot load the dump
+    assert f"of-files:{node.directory}/docker/volumes/uploads " in node.calls
+    assert "of-dump:/ " in node.calls
+
+
 def test_path_inside_a_database_is_not_left_out_unasked(node):
     path = f"{node.directory}/docker/volumes/rows/_data/exports"
     node.set(name="worker1", settings=f'{SETTINGS}PATHS=("worker1 {path}")')
