@@ -237,3 +237,16 @@ def test_only_manager_keeps_its_names_over_a_reboot_and_a_paused_worker_is_a_no_
     report = run_upgrade(product, f"--drill={product.tmp_path / 'drill.yaml'}")
     assert report["causes"] == ["node-left-changed"], report["reasons"]
     assert [(step["machines"], step["rebooted"]) for step in report["steps"]] == [(["manager1"], True)]
+
+
+def test_playbook_upgrades_and_reboots_the_nodes_by_itself(product: Product) -> None:
+    example = ROOT / "examples" / "upgrade"
+    web = read_yaml(example / "compose.yaml").data["services"]["web"]
+    drill = {key: value for key, value in read_yaml(example / "drill.yaml").data.items() if key != "data"}
+    (product.tmp_path / "compose.yaml").write_text(yaml.safe_dump({"version": "3.8", "services": {"web": web}}))
+    (product.tmp_path / "drill.yaml").write_text(yaml.safe_dump(drill))
+    (product.tmp_path / "upgrade.yml").write_bytes((example / "upgrade.yml").read_bytes())
+    report = run_upgrade(product, f"--drill={product.tmp_path / 'drill.yaml'}")
+    assert report["verdict"] == "go", report["reasons"]
+    assert [step["rebooted"] for step in report["steps"]] == [True]
+    assert [command["machines"] for command in report["commands"]] == [["client"]]

@@ -18,6 +18,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import run as upgrade_run
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.members import membership
+from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
 
 OLD, NEW = "26.1.5", "28.5.2"
 DATA = {"seed": [{"run": f"echo alice > {USERS_FILE}", "on": "managers"}], "queries": [USERS_QUERY]}
@@ -344,6 +345,28 @@ def test_step_that_a_known_docker_bug_fails_is_unknown(rehearsal, error, expecte
     rehearsal.project.refuse("docker node update --availability active .*", error)
     assert rehearsal.run(upgrade={"after": [ACTIVATE]}) == expected
     assert words in rehearsal.report["reasons"][0]
+
+
+@pytest.mark.parametrize("workers", [1])
+@pytest.mark.parametrize(("seconds_since", "expected"), [(0, [3]), (60, [1, "own-step-failed"])])
+def test_step_that_fails_while_a_node_has_anothers_name_is_unknown(rehearsal, seconds_since, expected):
+    misnamed = []
+
+    def list_nodes(monitor):
+        return [{**node, "Hostname": "manager1"} if misnamed else node for node in monitor._nodes]
+
+    rehearsal.project.patch.setattr(Monitor, "nodes", property(list_nodes))
+    rehearsal.project.handlers.perform("misname", lambda _: misnamed.append(True))
+    rehearsal.project.handlers.perform("heal", lambda _: misnamed.clear())
+    script = f"misname\nsleep 4\nheal\nsleep {seconds_since}\ncat /missing"
+    assert rehearsal.run(upgrade={"steps": [{"run": script}]}) == expected
+    assert ("lists worker1 under the name manager1" in rehearsal.report["reasons"][0]) == (expected == [3])
+
+
+@pytest.mark.parametrize("managers", [3])
+@pytest.mark.parametrize(("wait", "expected"), [([], [1, "own-step-failed"]), ([WAIT], [0])])
+def test_short_form_does_not_wait_for_a_leader(rehearsal, wait, expected):
+    assert rehearsal.run(upgrade={"before": [PAUSE], "after": [*wait, ACTIVATE]}) == expected
 
 
 def test_package_that_the_lab_does_not_offer_is_a_bad_request(rehearsal, capsys):

@@ -265,7 +265,7 @@ class DockerInstaller:
         upgrade.prepare_engine_image(self.cluster, self.build_of(engine))
 
     def replace_nodes(self, machines: Sequence[Machine], engine: str) -> None:
-        """Replace the nodes, keeping their state, files and configuration."""
+        """Replace the nodes, keeping their state, files and configuration. The caller starts and unlocks Docker."""
         context = self.context
         try:
             self.build_replacement_image(engine)
