@@ -18,6 +18,7 @@ from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import File, ShellError
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.state_directory import SWARM, TASKS
+from swarmdrill._internal.agent.protocol import Definition
 from swarmdrill._internal.commands.upgrade import engines
 from swarmdrill._internal.commands.upgrade.engines import ENGINE_CHANGE
 from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
@@ -416,7 +417,20 @@ def test_go_needs_proof_of_the_listed_data(upgrade, version, accepted, status, r
     assert [(each["name"], each["ruling"]) for each in upgrade.report["missing_proof"]] == [("volume app_data", ruling)]
 
 
-def test_version_2_passes_with_intact_data(upgrade):
+@pytest.mark.parametrize(("accepted", "status"), [([], 1), (["database-detail-lost db"], 0)])
+def test_a_rollback_that_loses_a_detail_is_no_go_unless_accepted(upgrade, accepted, status):
+    database = FakeDatabase(upgrade.project)
+
+    def set_comment(digest):
+        database.reading["definitions"] = {"table orders": Definition(minor={"comment": digest})}
+
+    set_comment("1")
+    upgrade.when("copy the backup back", lambda: set_comment("2"))
+    assert upgrade.run(data=DATA | {"databases": ["db"]}, judge={"accept": accepted})[0] == status
+    assert "table orders differs in: comment" in json.dumps(upgrade.report["reasons" if status else "warnings"])
+
+
+def test_go_with_intact_data(upgrade):
     FakeDatabase(upgrade.project)
     assert upgrade.run(version=2, data=DATA | {"databases": ["db"]}) == [0]
     assert upgrade.report["missing_proof"] == []

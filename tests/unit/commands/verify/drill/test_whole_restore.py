@@ -148,7 +148,7 @@ def test_backup_that_does_not_run_the_stack_fails(verify, production, finding):
     ("error", "probes", "expected"),
     [
         ("exec format error", [], [1, "not-serving"]),
-        ("failed to initialize logging driver", [], [0]),
+        ("failed to initialize logging driver", [], [3]),
         ("failed to initialize logging driver", [WEB_PROBE], [3]),
     ],
 )
@@ -255,6 +255,13 @@ def test_newest_row_must_be_recent_and_older_than_the_restore(verify, hours, exp
 def test_data_of_a_service_without_its_image_gives_no_verdict(verify, data):
     assert verify.run(production=SERVICES | {"db": DATABASE | {"image": "private/db:1"}}, data=data) == [3]
     assert "does not have the image private/db:1" in verify.unknown_causes
+
+
+@pytest.mark.parametrize(("allowed", "status"), [([], 3), (["web"], 0)])
+def test_a_service_without_its_image_needs_an_excuse(verify, allowed, status):
+    production = SERVICES | {"web": WEB | {"image": "private/web:1"}}
+    assert verify.run(production=production, probes=[], judge={"allow_failing": allowed}) == [status]
+    assert ("`allow_failing: [app_web]`" in verify.unknown_causes) is (not allowed)
 
 
 def test_wrong_data_fails_although_another_service_lacks_its_image(verify):
