@@ -426,7 +426,8 @@ def test_a_rollback_that_loses_a_detail_is_no_go_unless_accepted(upgrade, accept
 
     set_comment("1")
     upgrade.when("copy the backup back", lambda: set_comment("2"))
-    assert upgrade.run(data=DATA | {"databases": ["db"]}, judge={"accept": accepted})[0] == status
+    data = DATA | {"databases": ["db"], "seed": [*DATA["seed"], {"run": "add-order"}]}
+    assert upgrade.run(data=data, judge={"accept": accepted})[0] == status
     assert "table orders differs in: comment" in json.dumps(upgrade.report["reasons" if status else "warnings"])
 
 
