@@ -45,7 +45,8 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 MERGE_BOTH_SHARDS = ("merge", "1", "2")
 HOST_WITHOUT_IMAGES = SimpleNamespace(uses_default_socket=False, docker=lambda *_, **__: "", environment=dict)
 # A provider of lab machines that `can` do whatever a command requires, at normal speed (`pace`).
-CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES)
+ISOLATION = {"has_firewall": True, "isolate": lambda *_: None, "blocked": lambda _: ()}
+CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES, **ISOLATION)
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
 VERSION_PAIR_OPTION = PAIR_OPTIONS[0]  # --pair=FROM,TO
 CHECK_CERTIFICATE_AGE = ("certificates", "--max-age=26h")
