@@ -1,4 +1,4 @@
-"""MkDocs hooks: add the pages that are not committed, redirects, and a page for each linked file outside `docs/`."""
+"""MkDocs hooks: add the pages that are not committed, and a page for each linked file outside `docs/`."""
 
 import os
 import re
