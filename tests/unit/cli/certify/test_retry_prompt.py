@@ -114,7 +114,8 @@ def test_edit_ends_the_run_and_is_excused_only_if_made_at_the_prompt(user, was_e
 
 @pytest.mark.parametrize(("key", "status", "name"), [("f", 1, "first"), ("n", 0, "edited")])
 def test_only_a_new_lab_changes_the_certificate_and_exit_code(user, fake_time, tmp_path, key, status, name):
-    steps = {"backup": [{"run": "x"}], "restore": [{"run": "y"}], "disasters": ["volumes-lost"]}
+    data = {"volumes": ["data"]}
+    steps = {"backup": [{"run": "x"}], "restore": [{"run": "y"}], "disasters": ["volumes-lost"], "data": data}
     keys = iter(["s", key])
 
     def edit_and_answer(*_):

@@ -388,13 +388,16 @@ def test_a_volume_on_an_allowed_file_server_cannot_be_listed(capsys):
 
 
 @pytest.mark.parametrize(
-    ("lines", "warning"),
-    [("data: {volumes: [rows]}", "No disaster in this drill destroys"), ("disasters: [volumes-lost]", "only if data")],
+    ("lines", "status", "text"),
+    [
+        ("data: {volumes: [rows]}", ExitStatus.GOOD, "No disaster in this drill destroys"),
+        ("disasters: [volumes-lost]", ExitStatus.BAD_REQUEST, "neither lists nor excludes"),
+    ],
 )
-def test_a_drill_that_cannot_fail_on_data_gets_a_warning(capsys, lines, warning):
+def test_a_drill_that_cannot_fail_on_data_is_told_so(capsys, lines, status, text):
     write_files({"stack.yml": STATEFUL_STACK, "drill.yaml": f"{MINIMAL_DRILL}{lines}\n"})
-    assert main(CHECK_COMMAND) == ExitStatus.GOOD
-    assert warning in capsys.readouterr().err
+    assert main(CHECK_COMMAND) == status
+    assert text in capsys.readouterr().err
 
 
 def stack_files_with(service, **objects):

@@ -491,13 +491,19 @@ def test_backup_whose_files_are_unknown_is_only_partly_checked(drill, keep, reas
     assert reason in drill.not_checked
 
 
-@pytest.mark.parametrize("data", [{"volumes": ["data"]}, {}], ids=["listed files", "unlisted volume"])
-def test_service_with_a_volume_is_taken_down_without_a_query(drill, data):
+@pytest.mark.parametrize(
+    ("data", "disaster"),
+    [({"volumes": ["data"]}, "volumes-lost"), ({}, {"name": "emptied", "run": f"rm {USERS_FILE}", "on": "manager1"})],
+    ids=["listed files", "unlisted volume"],
+)
+def test_service_with_a_volume_is_taken_down_without_a_query(drill, data, disaster):
     def exit_0_if_down(shell):
         if any(each.labels[SERVICE] == "app_db" for each in shell.daemon.containers.values()):
             backup(shell)
 
-    status, *findings = drill.run("service-down", backup=exit_0_if_down, data=data | {"queries": []})
+    status, *findings = drill.run(
+        "service-down", backup=exit_0_if_down, data=data | {"queries": []}, disasters=[disaster]
+    )
     assert status == 1
     assert "false-success" in findings
 
