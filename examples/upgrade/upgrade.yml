@@ -5,7 +5,7 @@
     other: "{{ groups.managers | reject('eq', inventory_hostname) | first }}"
   tasks:
     - name: Read the node's ID
-      command: !unsafe docker info --format '{{.Swarm.NodeID}}'
+      command: docker info --format {% raw %}{{.Swarm.NodeID}}{% endraw %}
       register: id
     - name: Drain the node
       command: docker node update --availability drain {{ id.stdout }}

@@ -275,6 +275,7 @@ def test_whole_procedure_runs_once_and_the_outcome_records_it(rehearsal):
 def test_lab_neither_restarts_nor_starts_docker(rehearsal, command, cause, reason):
     assert rehearsal.run(upgrade={"steps": [{"run": command}]}) == [1, cause]
     assert rehearsal.report["reasons"] == [reason]
+    assert rehearsal.report["requests"]["sent"]
 
 
 @pytest.mark.parametrize("workers", [1])

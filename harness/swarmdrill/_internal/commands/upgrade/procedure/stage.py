@@ -13,7 +13,7 @@ from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.commands.upgrade import comparison, load
 from swarmdrill._internal.commands.upgrade.attribution import require_upgrade_at_fault
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
-from swarmdrill._internal.commands.upgrade.job import Incident, StopCause, UpgradeResults, UpgradeStopped
+from swarmdrill._internal.commands.upgrade.job import Incident, LoadResult, StopCause, UpgradeResults, UpgradeStopped
 from swarmdrill._internal.commands.upgrade.outcome import UpgradeStep
 from swarmdrill._internal.commands.upgrade.procedure import end_state
 from swarmdrill._internal.commands.upgrade.procedure.driver import Driver, Turn
@@ -66,6 +66,10 @@ class ProcedureStage:
             with _stopping_in(last):
                 problem = self._check_end_state(driver, settings)
                 step = self._check_swarm(last, problem)
+        except UpgradeStopped:  # the earlier turns alone would understate what the procedure cost
+            required = self.deployment.required_responses
+            self.results.load = LoadResult(load.summarize_requests(context.monitor, required, first.began, time.time()))
+            raise
         finally:
             self._judge_outages(timeline, first.began)
         require_upgrade_at_fault(context.cluster, step, self.results)
