@@ -21,6 +21,7 @@ from swarmdrill._internal.host.setup.steps import StepFailed
 # The required positional arguments of each subcommand.
 OPERANDS = {
     "form": ["directory"],
+    "isolate": ["directory"],
     "release": ["directory"],
     "merge": ["part-1"],
     "inspect": ["backup"],
@@ -189,7 +190,7 @@ def test_help_omits_internal_commands(tmp_path: Path) -> None:
     listed = {line.split()[0] for line in output.splitlines() if line.startswith("  ") and line[2].isalpha()}
     assert listed == {name for name, subcommand in SUBCOMMANDS.items() if subcommand.help}
     internal_commands = {name for name, subcommand in SUBCOMMANDS.items() if not subcommand.help}
-    assert internal_commands == {"desk", "reap", "plan", "form", "release"}
+    assert internal_commands == {"desk", "reap", "plan", "form", "isolate", "release"}
     assert "--machine" not in output
 
 

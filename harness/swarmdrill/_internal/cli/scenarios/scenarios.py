@@ -34,7 +34,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     plugins: list[object] = [status_plugin]
     scenarios = arguments.scenario
     user_argv = arguments.rest  # the arguments that swarmdrill does not know are pytest's
-    if getattr(arguments, "quick", False):
+    if arguments.quick:
         from swarmdrill._internal.cli.scenarios import quick  # noqa: PLC0415  (it loads the installer)
 
         quick.reject_conflicting_options(arguments, settings)
