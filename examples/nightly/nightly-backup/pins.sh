@@ -74,6 +74,7 @@ stop_unpinned() {
             fi
             [[ $action == warn && $running != - ]] || note "$service is stopped, because it is not pinned."
             [[ $running == - ]] || note "$service is not pinned, and its latest writes went to: $running."
+            ((replicas)) || note "If $service had several replicas, use no command below: split it into one pinned service for each."
             ((replicas <= 1)) || note "No pin keeps each replica of $service with its own data. In its stack file, replace it" \
                 "with one service for each replica, with that replica's volume and node.hostname==NODE, and deploy that." \
                 "Only if any node's data will do for any replica: docker service scale $service=$replicas"
