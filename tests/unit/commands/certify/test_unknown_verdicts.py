@@ -99,6 +99,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         data=SimpleNamespace(seed=["rows"], databases=()),
         carry=(),
         keep=(),
+        all_stacks=(),
     )
     loaded: Any = SimpleNamespace(spec=drill, resolve_path=str)
     return SimpleNamespace(
