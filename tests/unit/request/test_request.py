@@ -78,7 +78,7 @@ class TestDrill:
             ('{http: "http://{node}:8080/"', "{exec: date", "exec and service must be set together"),
             ('"http://{node}:8080/"', "ftp://x", "http must be a URL such as"),
             ("[/srv/backup]", "[srv/backup]", ":9:8: keep.0: expected an absolute path"),
-            ("backup:\n", "backup:\nbackup:\n", ":6:1: duplicate key backup"),
+            ("backup:\n", "backup:\nbackup:\n", ":6:1: duplicate key backup; merge the two into one"),
             ("lab: {managers: 3", "lab: {managers: three", ":3:17: lab.managers: Input should be a valid integer"),
         ],
     )

@@ -271,7 +271,7 @@ def _load(path: Path, loader: _Loader) -> YamlFile:
         if len(key_path) > MAX_DEPTH:
             raise nesting_error(path)
         if is_duplicate:
-            reason = message("duplicate key {key}", key=str(key_path[-1]))
+            reason = message("duplicate key {key}; merge the two into one", key=str(key_path[-1]))
             raise _error_at_position(path, _line_and_column(node), reason)
     data = loader.construct_document(root)
     # Construction has resolved the merge keys, so inherited values are now found at their own paths.
