@@ -12,6 +12,7 @@ from swarmdrill._internal.data.locations import to_node_path
 from swarmdrill._internal.request.declared import DeclaredData, Mount, why_bind_unsupported
 
 _SOCKET = re.compile(r".*\.sock(et)?")
+_VOLUME_PATH = re.compile(r"/var/lib/docker/volumes/([^/]+)(/.*)?")
 # Sockets and PID files, which Linux itself discards at each boot. Services share them through named volumes.
 _RUNTIME_PATH = re.compile(r"/((var/)?run|dev/shm)(/.*)?")
 # Images declare these as volumes so that they work with a read-only root file system. A named volume is no such case:
@@ -30,6 +31,8 @@ def why_exempt(mounts: Sequence[Mount], declared: DeclaredData) -> Message:
         return message("It holds the backup")
     if path and (why_bind_unsupported(path) or _SOCKET.fullmatch(path)):
         return message("It is part of the node's system")
+    if _is_inside_stack_volume(path, declared):
+        return message("It is part of a volume of the stack")
     writable = [mount for mount in mounts if not mount.read_only]
     if not writable:
         return message("No service can write to it")
@@ -46,6 +49,12 @@ def _holds_backups(store: Mount, path: str, declared: DeclaredData) -> bool:
         if store.kind == "volume" and PurePosixPath(keep_path).match(f"volumes/{store.name}/_data"):
             return True
     return False
+
+
+def _is_inside_stack_volume(path: str, declared: DeclaredData) -> bool:
+    """Whether a bind leads into a volume that the drill judges under its own name."""
+    match = _VOLUME_PATH.fullmatch(path)
+    return match is not None and any(mount.kind == "volume" and mount.name == match[1] for mount in declared.mounts)
 
 
 def _is_temporary(mount: Mount) -> bool:

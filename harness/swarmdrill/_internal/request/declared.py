@@ -24,11 +24,18 @@ from swarmdrill._internal.request.stacks.resolved import KeyPath, Model, section
 from swarmdrill._internal.request.stacks.shares import plan_shares
 from swarmdrill._internal.request.variables import interpolate
 
+# What Docker keeps in its data root. People also put their own data there, even below `volumes`.
+_DOCKER_ENTRIES = (
+    "builder|buildkit|containerd|containers|engine-id|image|network|plugins|rootfs|runtimes|swarm|tmp|trust|"
+    "aufs|btrfs|devicemapper|fuse-overlayfs|overlay|overlay2|vfs|zfs"
+)
 # The paths of a node's system, of Docker and of swarmdrill. Only those from `boot` on also match everything below them.
+# Disks are mounted below /run/media.
 _SYSTEM_PATH = re.compile(
     r"/+(|etc|opt|root|tmp|var(/lib|/log)?|etc/(hostname|hosts|localtime|timezone|passwd|group|resolv\.conf)|"
-    r"usr(/local|/share)?|(boot|dev|proc|sys|(usr/)?(s?bin|lib)|(var/)?run|etc/(docker|ssh|systemd)|"
-    r"var/lib/(docker|containerd|swarmdrill))(/.*)?)"
+    r"usr(/local|/share)?|var/lib/docker(/volumes)?|"
+    r"(boot|dev|proc|sys|(usr/)?(s?bin|lib)|(var/)?run(?!/media/)|etc/(docker|ssh|systemd)|"
+    rf"var/lib/(docker/({_DOCKER_ENTRIES})|containerd|swarmdrill))(/.*)?)"
 )
 
 

@@ -274,3 +274,23 @@ def test_init_warns_of_every_mount_that_the_generated_backup_misses(capsys):
     assert "saves no shared storage, so this drill fails for app_nas. " in shared
     _, _, data_section = Path("drill.yaml").read_text().partition("\ndata:")
     assert "binds: [./conf, /mnt/up]" in data_section
+
+
+@pytest.mark.parametrize(
+    ("path", "status"),
+    [
+        ("/var/lib/docker/appdata/nextcloud", 2),
+        ("/var/lib/docker/images-of-ours", 2),
+        ("/var/lib/docker/volumes/wiki/_data", 2),
+        ("/run/media/disk/photos", 2),
+        ("/var/lib/docker", 0),
+        ("/var/lib/docker/volumes", 0),
+        ("/var/lib/docker/containers", 0),
+        ("/var/lib/docker/volumes/app_rows/_data", 0),
+        ("/run/udev", 0),
+    ],
+)
+def test_data_beside_the_systems_directories_must_be_listed(path, status):
+    services = {"db": {"image": "nginx", "volumes": ["rows:/rows", f"{path}:/other"]}}
+    keys = {"disasters": ["volumes-lost"], "data": {"volumes": ["rows"]}, "external": {"binds": [f"{path}/"]}}
+    assert check_stack(services, "--stand-in", **keys) == status
