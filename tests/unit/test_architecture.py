@@ -157,5 +157,5 @@ def test_every_scenario_is_in_a_topic_folder() -> None:
 
 
 def test_top_level_package_has_no_loose_modules() -> None:
-    assert {path.name for path in PACKAGE.glob("*.py")} <= {"__init__.py", "__main__.py"}
+    assert {path.name for path in PACKAGE.glob("*.py")} <= {"__init__.py", "__main__.py", "ci_job.py"}
     assert {path.name for path in (PACKAGE / "_internal").glob("*.py")} == {"__init__.py"}

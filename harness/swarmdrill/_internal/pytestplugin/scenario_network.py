@@ -10,7 +10,7 @@ import pytest
 from swarmdrill._internal.base import locations, trace
 from swarmdrill._internal.base.errors import LabBroken, SwarmdrillError, UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.base.settings import PROCEDURES, Settings
+from swarmdrill._internal.base.settings import PROCEDURES, Settings, process_environment
 from swarmdrill._internal.execution import network
 from swarmdrill._internal.execution.images.host_pulls import HostPulls
 from swarmdrill._internal.judge.task_errors import is_missing_image_error
@@ -57,7 +57,7 @@ def prepare_lab(item: pytest.Item, cluster: Cluster, settings: Settings) -> Abst
             network_policy.isolate(cluster.lab)
         cluster.on_each(partial(network.configure_name_resolution, cluster.lab), cluster.machines)
     if settings.registry and not job_of(item.config) and not cluster.lab.plan().registry:
-        return image_supply.using(HostPulls(cluster))
+        return image_supply.using(HostPulls(cluster, process_environment()))
     return nullcontext()
 
 

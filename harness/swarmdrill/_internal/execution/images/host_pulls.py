@@ -1,12 +1,12 @@
 """Pull a scenario's images on this host and load them on the nodes, for `--registry` in an isolated lab."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
-from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.execution.images.exports import export_image
 from swarmdrill._internal.execution.images.loading import LOAD_PURPOSE, LOAD_SECONDS, ImageArchive, load_archive
 from swarmdrill._internal.lab.machines import registry
@@ -20,12 +20,12 @@ from swarmdrill._internal.request.stacks import images
 class HostPulls:
     """Implements `ImageSupplier`. Only a pull keeps an image's digest, so pinned images are left to the nodes."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self._cluster = cluster
+    def __init__(self, cluster: Cluster, environment: Mapping[str, str]) -> None:
+        self._cluster, self._environment = cluster, environment
 
     def supply_stack(self, compose_file: Path) -> None:
         """Supply a stack's images. Raises UsageProblem if one is available neither to this host nor in the lab."""
-        stack = read_compose(compose_file, process_environment())
+        stack = read_compose(compose_file, self._environment)
         names = {stack.expand_variables(service.get("image") or "") for service in stack.services.values()}
         for name in sorted(filter(None, names)):
             if error := self._supply(images.canonical_image(name)):
