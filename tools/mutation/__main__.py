@@ -13,8 +13,9 @@ from mutation.sampling import draw_sample
 SOURCE = Path("harness/swarmdrill/_internal")
 PACKAGES = ("judge", "data", "commands/certify/faults", "commands/verify", "commands/upgrade")
 PRESENTATION = ("upgrade/report/*.py", "verify/metrics.py", "verify/drill/report.py")  # these only show a verdict
-ON_NODES = ("databases/agent/*.py",)  # tested on real servers, in tests/lab
-TESTS = [f"tests/unit/{each}" for each in ("judge", "pipeline", "commands", "observe", "cli/verify", "cli/certify")]
+TESTS = [
+    f"tests/unit/{each}" for each in ("judge", "data", "pipeline", "commands", "observe", "cli/verify", "cli/certify")
+]
 
 
 def main() -> int:
@@ -29,7 +30,7 @@ def main() -> int:
     arguments = parser.parse_args()
 
     paths = sorted(path for each in PACKAGES for path in (SOURCE / each).rglob("*.py"))
-    paths = [path for path in paths if not any(map(path.match, (*PRESENTATION, *ON_NODES)))]
+    paths = [path for path in paths if not any(map(path.match, PRESENTATION))]
     sample = draw_sample(paths, arguments.size, arguments.seed)
     mutants = [each for each in sample if not arguments.only or each.number in arguments.only]
     if not mutants:

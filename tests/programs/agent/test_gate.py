@@ -20,6 +20,7 @@ from uuid import uuid4
 import pytest
 
 from swarmdrill._internal.agent.gate_protocol import GateCommand, GateRequest, GateTask
+from swarmdrill._internal.base.locations import INTERNAL_DIRECTORY
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.data.databases import remote
 from swarmdrill._internal.data.handover.gates import Gate
@@ -91,7 +92,7 @@ class Node:
         return self.start(f"exec {program}", f"swarmdrill-step@{step}.service")
 
     def start_agent(self, _machine, request):
-        variables = (f"PATH={self.directory}", f"PYTHONPATH={Path(remote.__file__).parent}")
+        variables = (f"PATH={self.directory}", f"PYTHONPATH={INTERNAL_DIRECTORY}")
         self.agent = self._spawn(*self._enter, "env", *variables, sys.executable, "-S", "-m", "agent", "gate")
         self.agent.stdin.write(json.dumps(asdict(request)).encode())
         self.agent.stdin.close()

@@ -17,7 +17,7 @@ VENV_BIN = Path(sys.executable).parent
 FILL_DIRECTORIES = (
     "for p in {}; do mount -t tmpfs -o size=64k tmpfs $p; head -c 1000000 /dev/zero > $p/f 2>/dev/null || :; done; "
 )
-COMMANDS = ["up", "drill -k full_flow -q"]
+COMMANDS = ["up", "scenarios -k full_flow -q"]
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a mount namespace needs root")
 
 
