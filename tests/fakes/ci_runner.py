@@ -63,7 +63,10 @@ _JOB_STEPS = 'shift 3; echo "$*" >> "$HOME/steps"; cat "$HOME/$1" 2> /dev/null |
 _SWARMDRILL = """
 case $1 in
 keygen) openssl genpkey -algorithm ed25519 -out "$2" ;;
-setup | certificates) echo "$1" >> "$HOME/commands" ;;
+setup) echo "$1" >> "$HOME/commands" ;;
+certificates)
+    echo "$1" >> "$HOME/commands"
+    for word; do case $word in --metrics=*) echo "swarmdrill_certificate_problems 0.0" > "${word#*=}" ;; esac; done ;;
 *)
     echo "$*" >> "$HOME/commands"; env > "$HOME/environment"
     for word; do case $word in --key=*) cp "${word#*=}" "$HOME/used.key" ;; esac; done
