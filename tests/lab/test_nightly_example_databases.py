@@ -80,6 +80,7 @@ def test_no_data_is_lost(node, case):
         "removed_password_and_dockers_directory",
         "stalled_upload",
         "stopped_services",
+        "writer_that_ends_during_the_backup",
         "containers_on_the_old_data",
         "bind_mount_from_another_node",
         "random_root_password",

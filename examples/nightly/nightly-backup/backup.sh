@@ -54,17 +54,19 @@ save_database() {
 }
 
 save_files() {
-    local paths unmounted
+    local paths unmounted mounts
     unmounted=$(list_unmounted_shares)
     find_paths
     if [[ $unmounted ]]; then
         snapshot files "$here" "${paths[@]}" > /dev/null || true
         fail "Not mounted: ${unmounted//$'\n'/, }. Until it is, restore.sh takes all files from the last complete backup."
     fi
+    mounts=$(list_mounts)
     # With the procedure itself, even a node without data has a snapshot. So a missing one is always an error.
     save files "$here" "${paths[@]}"
     check_restorable
     check_mounts
+    check_writers "$mounts"
 }
 
 # Fail unless Docker can restart here without stopping a container or costing the swarm its leader.

@@ -68,15 +68,9 @@ check_restorable() {
 }
 
 check_mounts() {
-    local state service writable name path target saved
+    local state service writable name path target
     list_mounts | while IFS=$'\t' read -r _ state service writable name path target; do
         if [[ $writable == false || -S $path ]] || is_within "$path" "${dumped[@]}" || belongs_to_docker "$path"; then continue; fi
-        if [[ $state == running ]] && ! is_host_wide "$path"; then
-            for saved in "${paths[@]}"; do
-                if is_within "$saved" "$path"; then check_live_files "$name" "$saved"; fi
-            done
-            if is_within "${path%/*}" "${paths[@]}"; then check_live_files "$name" "$path"; fi
-        fi
         if is_within "$path" "${paths[@]}" || matches "$name" "${EXCLUDE[@]}"; then continue; fi
         if [[ $name =~ $ANONYMOUS ]]; then
             [[ $service == - ]] || name=$service:$target
@@ -90,6 +84,19 @@ check_mounts() {
         elif [[ -e $path || $state == running ]]; then
             gap "$name is writable, and was not saved. $MOUNT_ADVICE"
         fi
+    done
+}
+
+# check_writers MOUNTS: those from before the copy count too, because a container may have ended while it was made.
+check_writers() {
+    local state writable name path saved
+    { echo "$1"; list_mounts; } | cut -f2,4-6 | sort -u | while IFS=$'\t' read -r state writable name path; do
+        [[ $state == running && $writable == true && ! -S $path ]] || continue
+        if is_within "$path" "${dumped[@]}" || belongs_to_docker "$path" || is_host_wide "$path"; then continue; fi
+        for saved in "${paths[@]}"; do
+            if is_within "$saved" "$path"; then check_live_files "$name" "$saved"; fi
+        done
+        if is_within "${path%/*}" "${paths[@]}"; then check_live_files "$name" "$path"; fi
     done
     # A container on any node may be writing to a share.
     for_this_node "${PATHS[@]}" | while read -r path; do

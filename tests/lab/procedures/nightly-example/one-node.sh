@@ -304,6 +304,15 @@ live_files() {
     equal "$(snapshots)" 1
 }
 
+writer_that_ends_during_the_backup() {
+    service job --entrypoint=sh --stop-signal=KILL --restart-condition=none --mount=src=job,dst=/data cases/tools:1 \
+        -c 'sqlite3 /data/store "CREATE TABLE t (n)"; sleep 999'
+    eventually test -s $volumes/job/_data/store
+    shim restic <<< "[[ \$1 != tag ]] || docker stop $(task job) > /dev/null"
+    refuses '_data/store is a SQLite database' shimmed $backup
+    run $backup
+}
+
 inexact_dumps() {
     listed_postgres
     pg 'CREATE DATABASE closed ALLOW_CONNECTIONS false'
