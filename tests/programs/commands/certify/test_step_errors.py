@@ -35,7 +35,7 @@ def test_error_that_a_script_ignores_is_found(
     result = steps.run_shell_line(machine, "./backup.sh", {"KEY": "first-half\nsecond-half"}, timeout=1)
 
     assert ("Cannot stat" in result.output_tail) is (later_lines == 0)
-    assert result.error_lines == (
+    assert result.masked_errors == (
         "tar: uploads: Cannot stat: No such file or directory",
         "tar: Exiting with failure status due to previous errors",
         "Login failed with $KEY",
