@@ -5,6 +5,7 @@ lab: {managers: 1, workers: 1, network: isolated}
 prepare:
   - {on: manager1, run: docker swarm update --snapshot-interval 9000 --max-snapshots 2}
 data:
+  accept_unproven: [site]  # page-deleted destroys only a part of it
   queries: [{service: web, exec: cat /data/index.html}]
   seed:
     - {service: web, run: echo hello > /data/index.html}
