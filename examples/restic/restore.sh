@@ -1,5 +1,5 @@
 #!/bin/bash
-# Usage: restore.sh prepare SNAPSHOT   build both volumes anew, beside the live data; SNAPSHOT is an ID or `latest`
+# Usage: restore.sh prepare SNAPSHOT   rebuild both volumes beside the live data; SNAPSHOT is an ID or `latest`
 #        restore.sh swap               once the services have stopped, swap those in, and keep the old data
 [[ $#:${1:-} =~ ^(2:prepare|1:swap)$ ]] || { sed -n '2,3s/^# //p' "$0" >&2; exit 2; }
 # shellcheck source=examples/restic/common.sh

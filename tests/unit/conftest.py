@@ -308,7 +308,8 @@ def pytest_make_collect_report(
 @pytest.fixture(autouse=True)
 def _without_earlier_secrets() -> None:
     """Keep the passwords of one test from being masked in the next."""
-    secret_values.forget_all()
+    secret_values._secrets.clear()
+    secret_values._distinctive.clear()
 
 
 @pytest.fixture(autouse=True)

@@ -53,12 +53,6 @@ def list_remembered() -> list[Secret]:
         return [*_secrets.values(), *_distinctive.values()]
 
 
-def forget_all() -> None:
-    with _lock:
-        _secrets.clear()
-        _distinctive.clear()
-
-
 def remember_variables(variables: Mapping[str, str]) -> None:
     """Remember the variables whose names look secret, and the passwords in the URLs of the others."""
     for name, value in variables.items():

@@ -19,7 +19,7 @@ if TYPE_CHECKING:  # the import would slow down the commands that sign nothing
 
 @dataclass(frozen=True)
 class Conclusion:
-    """What a command has found.
+    """A command's exit status, output and signed result.
 
     Args:
         terminal_text: the answer for people. `--json` moves it to stderr, and `--quiet` replaces it with `result`.

@@ -14,7 +14,7 @@ from swarmdrill._internal.judge.reasons import Cause
 
 
 class Ruling(StrEnum):
-    """What a missing proof does to a pass. `tolerated` occurs only in results of earlier releases."""
+    """Whether missing proof prevents a pass, or the drill accepts it. Only earlier releases wrote `tolerated`."""
 
     REFUSED = "refused"
     ACCEPTED = "accepted"

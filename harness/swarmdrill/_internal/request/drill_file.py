@@ -190,7 +190,7 @@ class LabSection(_Section):
     network: Literal["isolated", "open"] | None = None
     """Whether the lab is [isolated](docs/isolation.md). Normally it is."""
     allow: list[str] = []
-    """What an isolated lab may reach: host names, IPv4 addresses or CIDR blocks, each with an optional `:PORT`.
+    """The host names, IPv4 addresses or CIDR blocks that an isolated lab may reach, each with an optional `:PORT`.
     Even an open lab writes only to the [file servers](docs/isolation.md#nfs-and-cifs-volumes) that are named here."""
     packages: list[_Package] = []
     """Debian packages to install on every node."""

@@ -29,7 +29,7 @@ _INITIALIZED_LINE = "Daemon has completed initialization"
 
 @dataclass(frozen=True)
 class SwarmSettings:
-    """What a procedure may change only for a while."""
+    """The nodes and services that must be the same after the procedure as before it."""
 
     node_ids: Mapping[str, str]  # by machine
     nodes: Sequence[SwarmObject]  # without the fields that `judge.accept` lists
