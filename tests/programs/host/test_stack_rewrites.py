@@ -130,6 +130,25 @@ def test_overrides_are_merged_and_errors_name_their_line(stack):
     assert error.startswith(f"{override}:5:")
 
 
+@pytest.mark.parametrize(
+    ("version", "setting", "is_too_old"),
+    [
+        ("3.3", "healthcheck: {start_period: 5s}", True),
+        ("2.4", "user: root", True),
+        ("3.3", "colour: red", False),
+        ("3.9", "colour: red", False),
+    ],
+)
+def test_an_old_version_is_named_only_if_a_newer_one_helps(stack, version, setting, is_too_old):
+    text = f"version: '{version}'\nservices:\n  web:\n    image: nginx\n    {setting}\n"
+    stack.write_text(text)
+    (error,) = resolved.resolve([read_yaml(stack)], {}).errors
+    assert "Docker rejects this stack" in error
+    assert (f"{stack}:1:" in error and 'Write `version: "3.9"`' in error) is is_too_old
+    stack.write_text(text.replace(version, "3.9"))
+    assert bool(resolved.resolve([read_yaml(stack)], {}).errors) is not is_too_old
+
+
 def test_a_forbidden_key_is_reported_with_its_replacement(stack):
     stack.write_text("services:\n  web: {image: nginx, mem_limit: 1g}\n")
     (error,) = resolved.resolve([read_yaml(stack)], {}).errors

@@ -26,6 +26,7 @@ from swarmdrill._internal.request.variables import FREE_TEXT_KEYS, choose_placeh
 Model = dict[str, Any]  # a stack, or a part of one, as parsed YAML
 KeyPath = tuple[str | int, ...]  # a place in a file, such as ("services", "web", "ports", 0)
 OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
+_COMPOSE_VERSION = "3.9"  # the newest format that Docker 20.10 knows
 _HOME = "/root"  # of the user who deploys in the lab; replaces `~`
 # The service keys that stacks do not support, each with the key to use instead.
 _UNSUPPORTED_KEYS = {
@@ -112,21 +113,37 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
     absent_env_files = [_check_env_files(each, variables, directory) for each in sources]  # one dict per source
     if Path(hosts.host_without_engine().client).is_absolute():  # a Docker CLI was found
         # Docker reads env files at once, so /dev/null stands in for the absent ones, which the lab supplies later.
-        texts = [
-            source.render_with_changes(dict.fromkeys(absent, os.devnull)) if absent else read_text(source.path)
-            for source, absent in zip(sources, absent_env_files, strict=True)
-        ]
+        changes = [dict.fromkeys(absent, os.devnull) for absent in absent_env_files]
+        texts = _render(sources, changes)
         result = _run_stack_config(texts, variables, directory)
         if result.ok and "services:" in result.stdout:
             return _parse_docker_output(result.stdout, directory, absent_env_files)
         # Either the stack is invalid or the client lacks `stack config`. Only a client that has it lists this option.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
             secret_values.remember_variables(variables)  # the error may quote one
-            raise UsageProblem(_describe_rejection(sources, result.stderr))
+            problems = [_describe_rejection(sources, result.stderr), *_check_versions(sources, changes, variables)]
+            raise UsageProblem(message("{lines:lines}", lines=problems))
     if len(sources) > 1:  # no usable client, and `_resolve_without_docker` cannot merge files
         text = message("Override files need Docker CLI 23.0 or later. Upgrade the CLI, or merge the files.")
         raise sources[1].error_at((), text)
     return None
+
+
+def _render(sources: Sequence[YamlFile], changes: Sequence[Mapping[KeyPath, str]]) -> list[str]:
+    """Return each file's text with its changes."""
+    pairs = zip(sources, changes, strict=True)
+    return [source.render_with_changes(change) if change else read_text(source.path) for source, change in pairs]
+
+
+def _check_versions(
+    sources: Sequence[YamlFile], changes: Sequence[Mapping[KeyPath, str]], variables: Mapping[str, str]
+) -> Iterator[Message]:
+    """Locate each `version` that keeps Docker from accepting the files. Its own error names only the newer key."""
+    others = [each for each in sources if each.texts.get(("version",), _COMPOSE_VERSION) != _COMPOSE_VERSION]
+    texts = _render(sources, [{**change, ("version",): _COMPOSE_VERSION} for change in changes])
+    if others and _run_stack_config(texts, variables, sources[0].path.parent).ok:
+        text = message('Write `version: "{version}"`. Docker then accepts this stack.', version=_COMPOSE_VERSION)
+        yield from (each.error_at(("version",), text).message for each in others)
 
 
 def _describe_rejection(sources: Sequence[YamlFile], stderr: str) -> Message:
