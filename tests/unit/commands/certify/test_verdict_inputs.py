@@ -27,7 +27,7 @@ from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.observe import observer
 from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.pipeline.context import Journal
-from swarmdrill._internal.pipeline.monitoring import exec_probe
+from swarmdrill._internal.pipeline.monitoring import exec_probe, monitor as monitor_module
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor, Sample
 from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.request.drill_file import Probe, Targets
@@ -99,6 +99,22 @@ def test_exec_probe_without_a_recent_sample_is_a_lab_failure() -> None:
     monitor.exec_samples["web: true"] = [Sample(at=time.time() - 3600, error="")]
     with pytest.raises(LabBroken, match="web: true can no longer be probed"):
         monitor.fresh_samples()
+
+
+@pytest.mark.parametrize(
+    ("age", "delay", "problem"),
+    [(60, 0, "client has stopped sending"), (60, 55, "client sends its HTTP probes 55 s late"), (5, 4, None)],
+)
+def test_stale_http_probes_are_reported_as_stopped_or_late(monkeypatch, age, delay, problem) -> None:
+    log = [f"{time.time() - age} 0 {delay} 0.1 good"]
+    monkeypatch.setattr(monitor_module, "read_watcher_log", lambda *_: log)
+    monitor = Monitor(cluster(), machine("client"), [], resolve_service=lambda _: (), mark_file=Path())
+    monitor._network_probe_names, monitor._network_samples = ["web"], {"web": []}
+    if problem:
+        with pytest.raises(LabBroken, match=problem):
+            monitor.fresh_samples()
+    else:
+        assert len(monitor.fresh_samples()["web"]) == 1
 
 
 def make_state(password: str, *, locked: bool = True) -> ClusterState:

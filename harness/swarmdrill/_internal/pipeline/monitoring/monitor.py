@@ -281,15 +281,29 @@ class Monitor:
     def fresh_samples(self) -> Samples:
         """Return all samples. Raises LabBroken if a probe has stopped, because its samples would be stale."""
         samples = self.samples()
-        latest_times = [samples[name][-1].at for name in self._network_probe_names if samples[name]]
-        last_activity_at = max([self._network_probes_started_at, *latest_times])
-        if self._network_probe_names and last_activity_at < time.time() - SILENCE_SECONDS * self.interval_factor:
-            raise LabBroken(message("{machine} has stopped sending HTTP probes", machine=self.client))
+        if self._network_probe_names:
+            self._require_recent([samples[name][-1] for name in self._network_probe_names if samples[name]])
         exec_cutoff = time.time() - EXEC_SILENCE_SECONDS * self.interval_factor
         stale = [name for name, series in self.exec_samples.items() if samples[name] and series[-1].at < exec_cutoff]
         if stale:
             raise LabBroken(message("{probes:,} can no longer be probed", probes=stale))
         return samples
+
+    def _require_recent(self, latest_samples: Sequence[Sample]) -> None:
+        """Raise LabBroken if the network probes have stopped, or if their requests are sent far behind schedule."""
+        cutoff = time.time() - SILENCE_SECONDS * self.interval_factor
+        latest = max(latest_samples, key=attrgetter("at"), default=Sample(self._network_probes_started_at, ""))
+        if max(latest.at, self._network_probes_started_at) >= cutoff:
+            return
+        if latest.at + latest.delay_seconds < cutoff:
+            raise LabBroken(message("{machine} has stopped sending HTTP probes", machine=self.client))
+        text = message(
+            "{machine} sends its HTTP probes {seconds:.0f} s late, because the lab cannot keep up with them. "
+            "Run it again on a less busy host.",
+            machine=self.client,
+            seconds=latest.delay_seconds,
+        )
+        raise LabBroken(text)
 
     def poll_write_since(self, timestamp: float) -> Answer[None]:
         """Return Done if a mark requested at or after `timestamp` (Unix time) has been written, else NotYet."""
