@@ -14,6 +14,8 @@ TARGET_SUBDIRECTORY = "allure"  # of the state directory
 STAMP_FILE = "stamp"  # holds the installed version and its `fingerprint`
 _EXECUTABLE = "node_modules/.bin/allure"
 _NPM_FILES = ("package.json", "package-lock.json")
+# By default, npm waits 70 s between its three attempts at each package, so a host without a registry waits for minutes.
+_RETRY_OPTIONS = ("--fetch-retry-mintimeout=1000", "--fetch-retry-maxtimeout=3000")
 _INSTALL_SECONDS = 600
 _VERSION_QUERY_SECONDS = 60
 
@@ -44,6 +46,6 @@ def install(source: Path = SOURCE_DIRECTORY, target: Path | None = None) -> None
     # The reports need no install scripts, and skipping them removes a source of failures.
     options = ("--prefix", str(target), "--no-audit", "--no-fund", "--ignore-scripts")
     with steps.step("install the Allure generator"):
-        steps.run(["npm", "ci", *options], timeout=_INSTALL_SECONDS)
+        steps.run(["npm", "ci", *options, *_RETRY_OPTIONS], timeout=_INSTALL_SECONDS)
         output = steps.run([str(target / _EXECUTABLE), "--version"], timeout=_VERSION_QUERY_SECONDS)
     (target / STAMP_FILE).write_text(f"{extract_version(output) or 'unknown'} {fingerprint(source)}", encoding="utf-8")
