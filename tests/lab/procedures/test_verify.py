@@ -5,7 +5,9 @@ own for the restore. A restored manager tries to reach its former peers at their
 reach the production swarm or the Internet.
 """
 
+import gzip
 import json
+import re
 import subprocess
 import tarfile
 from base64 import b64decode, b64encode
@@ -152,6 +154,11 @@ def labs_of_children() -> set[str]:
     return {f"run-{pid}" for pid in children if any(LABS.glob(f"run-{pid}-*"))}
 
 
+def unpack_scripts(page: bytes) -> bytes:
+    """Unpack the scripts that Allure embeds with gzip and base64, which would look like copies of a backup."""
+    return re.sub(rb'(?<=\.js":")H4sI[^"]*', lambda script: gzip.decompress(b64decode(script[0])), page)
+
+
 def private_key_line(archive: Path) -> bytes:
     """Return one line of the manager's private key, as a marker that every copy of its state contains."""
     with tarfile.open(archive) as tar:
@@ -233,7 +240,7 @@ def test_backup_is_restored_and_no_packet_leaves_the_lab(swarm: Product, backup_
     written = {
         "stdout": process.stdout.encode(),
         "stderr": process.stderr.encode(),
-        **{str(f): f.read_bytes() for f in files},
+        **{str(f): unpack_scripts(f.read_bytes()) for f in files},
     }
     secrets = [SECRET_TEXT.encode(), *map(private_key_line, archives), GZIP_MAGIC_BASE64]
     if unlock_key:
