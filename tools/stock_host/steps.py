@@ -29,7 +29,7 @@ _QUICK_SCENARIOS = 2
 # Of the 400 in `_SAVE_ORDERS`. The restored application deletes one every 8 s.
 _FEWEST_RESTORED_ROWS = 350
 # The user's files, without that of the web server which the lab adds.
-_UPGRADE_INPUTS = {"drill.yaml", "compose.yaml", "application.sh", "break-network", Path(REDIS_ARCHIVE).name}
+_UPGRADE_INPUTS = ("drill.yaml", "compose.yaml", "application.sh", "break-network", Path(REDIS_ARCHIVE).name)
 _STATE = "~/.local/state/swarmdrill"
 # Makes `swarmdrill` the link to the launcher.
 _USE_LAUNCHER = "PATH=/usr/local/bin:/usr/bin"
@@ -151,8 +151,8 @@ def upgrade(session: Session) -> None:
     outcome = json.loads((session.reports / "upgrade.json").read_bytes())
     rollbacks = [rollback["works"] for rollback in outcome["way_back"]]
     _expect(rollbacks == [True, True], f"whether the rollbacks work: {rollbacks}")
-    files = {Path(name).name for name in outcome["files"]}
-    _expect(files == _UPGRADE_INPUTS, f"the decision names these files: {sorted(files)}")
+    files = sorted(Path(name).name for name in outcome["files"])
+    _expect(files == sorted(_UPGRADE_INPUTS), f"the decision names these files: {files}")
 
 
 def _run_database_drill(session: Session, command: str) -> str:
