@@ -14,7 +14,7 @@ from fakes.task_files import task_files
 from swarmdrill._internal.commands.upgrade.procedure import nodes
 from swarmdrill._internal.lab.machines.build import packages
 
-INSTALL = r".*apt-get install .*confold /var/cache/swarmdrill/(\S+)/\*\.deb"
+INSTALL = r".*apt-get install .*confold docker\.io=(\S+)"
 
 
 class Packages:
@@ -23,6 +23,7 @@ class Packages:
     def __init__(self, project: Project) -> None:
         self.history: list[tuple[str, str]] = []  # each change of an engine: the machine and its new version
         self.effects: dict[str, Callable[[Daemon], object]] = {}  # by version: what a change to it does to a node
+        self.held: list[str] = []  # the packages that apt holds on every node
         self.rebooted: list[str] = []
         self.not_enabled: set[str] = set()  # the machines on which Docker does not start at boot
         self._installed: dict[str, str] = {}
@@ -33,6 +34,9 @@ class Packages:
         add_transfer_commands(handlers)
         handlers.reply(r"mkdir -p (/var/cache/swarmdrill/\S+); ls \1", "docker.deb\n")
         handlers.reply(r"\S+ apt-get install .* (--simulate \S+|--fix-broken)|dpkg --unpack .*")
+        handlers.add(r"set -- /var/cache/swarmdrill/(\S+)\n.*", lambda command: f"docker.io={command.match[1]} ")
+        handlers.add("apt-mark showhold", lambda _: "\n".join(self.held))
+        handlers.reply(r"apt-mark (un)?hold .*")
         handlers.reply(r"docker volume ls --cluster .*")
         handlers.reply(r"dpkg-query .*", "docker.io\n")
         handlers.reply(r"open-own-socket && systemctl daemon-reload|systemctl restart containerd|! mountpoint .*")

@@ -23,7 +23,8 @@ NO_CONTEXT: Any = None
 )
 def test_failed_installation_is_attributed_by_its_error(stderr: str, error_type: type[Exception]) -> None:
     failed = SimpleNamespace(exit_status=100, stdout="", stderr=stderr)
-    machine: Any = SimpleNamespace(name="manager1", run=lambda *_, **__: failed)
+    shell = SimpleNamespace(quietly=lambda _: "docker.io=28.5.2")
+    machine: Any = SimpleNamespace(name="manager1", shell=shell, run=lambda *_, **__: failed)
     installer = DockerInstaller(NO_CONTEXT, {"manager1": "26.1.5"})
     with pytest.raises(error_type, match=stderr[:20]) as raised:
         installer.install(machine, "28.5.2")

@@ -11,6 +11,7 @@ from pathlib import Path, PurePosixPath
 from swarmdrill._internal.base import programs, trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, summarize_error
+from swarmdrill._internal.commands.upgrade.actions import ActionLog
 from swarmdrill._internal.commands.upgrade.comparison import wait_for_workload
 from swarmdrill._internal.commands.upgrade.images import ImageTracker
 from swarmdrill._internal.execution import provisioning
@@ -40,6 +41,15 @@ APT_INSTALL = (
 )
 # A script at this path that exits with 101 prevents packages from starting services (invoke-rc.d(8)).
 _POLICY_RC_PATH = "/usr/sbin/policy-rc.d"
+_FORBID_SERVICE_STARTS = f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY_RC_PATH}; chmod +x {_POLICY_RC_PATH}"
+_ALLOW_SERVICE_STARTS = f"rm {_POLICY_RC_PATH}"
+_STOP_DOCKER, _START_DOCKER = "systemctl stop docker.socket docker", "systemctl start docker"
+_RESTART_CONTAINERD = "systemctl restart containerd"
+# Print NAME=VERSION for each package in the directory $1, and write an APT_CONFIG that offers them to apt.
+_PIN_PACKAGES = """\
+for file in "$1"/*.deb; do dpkg-deb --show --showformat='${Package}=${Version} ' "$file"; done
+printf 'APT::Sources::With:: "%s";\\n' "$1"/*.deb > "$1.conf"
+"""
 _LAB_FAULT_PATTERN = re.compile(  # the node is out of disk space or memory, or apt is locked
     "No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)|Could not get lock"
 )
@@ -73,6 +83,7 @@ class DockerInstaller:
     build_of: Callable[[str], str] = str  # the release whose packages to install for an engine
     runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
     rejoined: dict[str, str] = field(default_factory=dict)  # the new id of each node that the user's steps made rejoin
+    actions: ActionLog = field(default_factory=ActionLog)
 
     @property
     def cluster(self) -> Cluster:
@@ -121,9 +132,13 @@ class DockerInstaller:
         heartbeat_race.wait_ready_with_workaround(self.cluster, self._restart_falsely_down)
 
     def _restart_falsely_down(self, machine: Machine) -> None:
-        self.workarounds.append(heartbeat_race.describe_workaround(machine))
+        self._note_workaround(heartbeat_race.describe_workaround(machine))
         machine.stop_docker()
         self._start(machine)
+
+    def _note_workaround(self, text: Message) -> None:
+        self.workarounds.append(text)
+        self.actions.repairs.append(text)
 
     def record_runtimes(self, machine: Machine) -> None:
         """Note the containerd and runc of the node's release. Vendors ship one Docker version with different ones."""
@@ -161,6 +176,10 @@ class DockerInstaller:
         error = dependency_errors[0] if dependency_errors else simulation.stderr.strip()
         return message("{machine} reported: {words}", machine=machine, words=error)
 
+    def pin_packages(self, machine: Machine, engine: str) -> list[str]:
+        """Return NAME=VERSION for each of an engine's staged packages."""
+        return machine.shell.quietly(f"set -- {PACKAGE_DIRECTORY}/{engine}\n{_PIN_PACKAGES}").split()
+
     def install_on(self, machines: Sequence[Machine], engine: str) -> None:
         """Replace the nodes' packages in parallel. Raises as `install` does."""
         with trace.phase("replace the packages on {machines:,}", machines=machines):
@@ -168,12 +187,15 @@ class DockerInstaller:
 
     def install(self, machine: Machine, engine: str) -> None:
         """Replace a running node's packages. Raises ConditionNotMet with apt's error, or LabBroken for a lab fault."""
-        line = f"{APT_INSTALL} {PACKAGE_DIRECTORY}/{engine}/*.deb"
+        line = command = f"{APT_INSTALL} {' '.join(self.pin_packages(machine, engine))}"
         if parse_version(engine) < parse_version(self.engine_by_node[machine.name]):
             # Downgrading containerd orphans running containers (docs/docker-behaviour.md), so keep Docker stopped.
             machine.stop_docker()
-            forbid_service_starts = f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY_RC_PATH}; chmod +x {_POLICY_RC_PATH}"
-            line = f"{forbid_service_starts}; trap 'rm {_POLICY_RC_PATH}' EXIT; {line}"
+            line = f"{_FORBID_SERVICE_STARTS}; trap '{_ALLOW_SERVICE_STARTS}' EXIT; {command}"
+            self.actions.note([machine], _STOP_DOCKER, _FORBID_SERVICE_STARTS, command, _ALLOW_SERVICE_STARTS)
+        else:
+            self.actions.note([machine], command)
+        line = f"export APT_CONFIG={PACKAGE_DIRECTORY}/{engine}.conf; {line}"
         self.engine_by_node[machine.name] = ""  # the version is unknown unless apt succeeds
         result = machine.run(line, why=message("replace the packages"), check=False, timeout=INSTALL_SECONDS)
         if result.exit_status != 0:
@@ -194,7 +216,8 @@ class DockerInstaller:
     def stop_for_restart(self, machines: Sequence[Machine]) -> None:
         """Stop Docker, and restart containerd meanwhile."""
         self.cluster.stop_docker(machines)
-        self.cluster.on_each(lambda machine: machine.run("systemctl restart containerd"), machines)
+        self.cluster.on_each(lambda machine: machine.run(_RESTART_CONTAINERD), machines)
+        self.actions.note(machines, _STOP_DOCKER, _RESTART_CONTAINERD)
 
     def start(self, machines: Sequence[Machine]) -> None:
         """Start Docker, unlock, and reload lost images. Raises ConditionNotMet if an engine does not start."""
@@ -224,10 +247,12 @@ class DockerInstaller:
         for restarts in range(MAX_GOSSIP_RESTARTS + 1):
             log_position = machine.engine_log_position()
             machine.start_docker()
+            self.actions.note([machine], _START_DOCKER)
             self.require_running(machine, log_position)
             if not self.unlock_key or machine not in self.cluster.managers:  # only managers are ever locked
                 return
             reply = autolock.unlock(machine, self.unlock_key)
+            self.actions.note([machine], "docker swarm unlock")
             if not reply.succeeded:
                 raise ConditionNotMet(message("{machine} stays locked: {words}", machine=machine, words=reply.text))
             if self._wait_for_gossip_port(machine) or restarts == MAX_GOSSIP_RESTARTS:  # at the limit, give up
@@ -236,7 +261,7 @@ class DockerInstaller:
 
     def _stop_without_gossip(self, machine: Machine) -> None:
         text = message("{machine} did not start gossip after unlocking and was restarted (moby#34864)", machine=machine)
-        self.workarounds.append(text)
+        self._note_workaround(text)
         machine.stop_docker()
 
     def _wait_for_gossip_port(self, machine: Machine) -> bool:
