@@ -58,6 +58,14 @@ def hold_lock(path: Path, resource: Message, purpose: LockPurpose = LockPurpose.
             raise UsageProblem(problem)
 
 
+@contextmanager
+def hold_empty_file(path: Path) -> Iterator[None]:
+    """Create a lock file that stays after the block, and hold it. It is empty, so a full disk still has room for it."""
+    with path.open("x") as file:
+        _try_lock(file, LockPurpose.USE)
+        yield
+
+
 def wait_for_removal(what: Message, is_being_removed: Callable[[], bool]) -> None:
     """Wait while another process removes a locked resource. Raises LabBroken after 120 s."""
 

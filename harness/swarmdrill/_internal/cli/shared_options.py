@@ -143,10 +143,14 @@ def add_verbose_option(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("-v", "--verbose", action="store_true", help=message("show pytest's output, with tracebacks"))
 
 
-def add_output_options(parser: argparse.ArgumentParser) -> None:
-    add_flag(parser, "--json", message("print only the result, as JSON"))
+def add_quiet_option(parser: argparse.ArgumentParser) -> None:
     help_text = message("show no progress; print only warnings and the final summary")
     parser.add_argument("-q", "--quiet", action="store_true", help=help_text)
+
+
+def add_output_options(parser: argparse.ArgumentParser) -> None:
+    add_flag(parser, "--json", message("print only the result, as JSON"))
+    add_quiet_option(parser)
     add_flag(parser, "--show-names", message("print the names of lost files and keys even in a log, such as CI's"))
 
 

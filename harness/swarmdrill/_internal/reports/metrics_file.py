@@ -25,5 +25,11 @@ class MetricsFile:
         self._gauges[name].labels(**labels).set(value)
 
     def write(self) -> None:
-        """Replace the file in one step."""
-        write_to_textfile(str(self._path), self._registry)
+        """Replace the file in one step. If that fails, its earlier verdict does not stay."""
+        try:
+            write_to_textfile(str(self._path), self._registry)
+        except OSError:
+            if not self._path.is_file():
+                raise
+            os.truncate(self._path, 0)  # this works in a read-only directory, and makes room on a full disk
+            write_to_textfile(str(self._path), self._registry)

@@ -63,6 +63,10 @@ def require_own_page(reports: Path) -> None:  # the page is the HTML report
     _require_signature(reports / "html" / "index.html", _REPORT_TITLE, "--reports-dir", reports)
 
 
+def require_own_html(path: Path, option: str) -> None:
+    _require_signature(path, _DOCUMENT_SIGNATURES[".html"], option, path if option != "--reports-dir" else path.parent)
+
+
 def junit_file_path(reports: Path) -> Path:
     """Return the path of `swarmdrill scenarios`'s JUnit file. Raises UsageProblem if an unrelated file is there."""
     path = reports / "junit" / "scenarios.xml"

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -52,19 +53,37 @@ class Documents:
     links_to_transcripts: bool = False  # and to the Allure report, so they must outlast the next run
 
     def write_signed(self, directory: Path, key: Path) -> None:
-        """Write the files, and one signature that covers them all."""
+        """Write the files, and one signature that covers them all. A full disk leaves none of them."""
         json_content = self.contents[self.files.json_file]
         private_key = signature.read_private_key(key)
         envelope = signature.sign_envelope(json.loads(json_content), self.contents, private_key, self.files.predicate)
         directory.mkdir(parents=True, exist_ok=True)
         if self.links_to_transcripts:
             evidence.copy_for_certificate(directory)
-        for name, content in self.contents.items():
-            (directory / name).write_bytes(content)
-        (directory / self.files.envelope_file).write_bytes(envelope)
+        contents: dict[Path, bytes] = {}
         if self.archived_at:
             history = directory / self.files.history_directory
             history.mkdir(exist_ok=True)
             name = f"{self.archived_at:{ARCHIVE_TIME_FORMAT}}-{hashlib.sha256(json_content).hexdigest()[:8]}"
-            (history / f"{name}.json").write_bytes(json_content)
-            (history / f"{name}{SIGNATURE_SUFFIX}").write_bytes(envelope)
+            # The envelope comes first: it holds the result too, so the chain is whole even if the run is killed here.
+            contents[history / f"{name}{SIGNATURE_SUFFIX}"] = envelope
+            contents[history / f"{name}.json"] = json_content
+        contents |= {directory / name: content for name, content in self.contents.items()}
+        contents[directory / self.files.envelope_file] = envelope
+        _write_all_or_none(contents)
+
+
+def _write_all_or_none(contents: Mapping[Path, bytes]) -> None:
+    """Give the files their names only when all of them are on the disk, which may be full."""
+    temporaries = {path: path.with_name(f".{path.name}.tmp") for path in contents}
+    try:
+        for path, temporary in temporaries.items():
+            with temporary.open("wb") as file:
+                file.write(contents[path])
+                file.flush()
+                os.fsync(file.fileno())  # NFS reports a full disk only now
+        for path, temporary in temporaries.items():
+            temporary.replace(path)
+    finally:
+        for temporary in temporaries.values():
+            temporary.unlink(missing_ok=True)

@@ -1,6 +1,7 @@
 """Create the Jinja environment for HTML and SVG reports. It escapes everything that a run recorded."""
 
 import re
+from datetime import UTC, datetime
 from functools import cache, partial
 from urllib.parse import urlsplit
 
@@ -35,6 +36,10 @@ def create_environment(package: str, folder: str, language: str = "en") -> Envir
     env.globals |= {"message": message, "recalled": from_stored_text, "language": language}
     env.filters["prose"] = partial(_prose, language=language)
     return env
+
+
+def format_time(time: datetime) -> str:
+    return f"{time.astimezone(UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def _prose(text: str, language: str) -> str:

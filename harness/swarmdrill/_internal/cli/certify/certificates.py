@@ -1,9 +1,11 @@
 """List the results of `certify` and `verify --drill`, and check the latest verdicts (`swarmdrill certificates`)."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from pathlib import Path
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.languages import localized
@@ -11,21 +13,25 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.base.text import escape_unprintable
 from swarmdrill._internal.cli.certify.flags import CertificatesOptions
-from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
+from swarmdrill._internal.cli.verify.age_option import DEFAULT_MAX_AGE, parse_age_limit
 from swarmdrill._internal.commands.certify.certificate import files, latest_runs, metrics
 from swarmdrill._internal.commands.certify.certificate.document import Certificate
 from swarmdrill._internal.commands.verify.history import (
     latest_runs as latest_verifications,
+    starts,
     store as verification_store,
 )
 from swarmdrill._internal.commands.verify.history.records import PastRun
 from swarmdrill._internal.commands.verify.report import BackupVerdict
-from swarmdrill._internal.reports import directory_lock, signature, signing_keys
+from swarmdrill._internal.reports import signature, signing_keys
 from swarmdrill._internal.reports.metrics_file import MetricsFile
 from swarmdrill._internal.reports.result_chain import Chain, ChainedResult, ChainProblem
 from swarmdrill._internal.reports.shards import batch
 from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY, VERIFICATIONS_DIRECTORY
+
+# Only --page needs it.
+lazy from swarmdrill._internal.commands.verify.year import document as year
 
 
 @dataclass(frozen=True)
@@ -49,7 +55,7 @@ def run(options: CertificatesOptions, settings: Settings) -> ExitStatus:
 
 
 def _check(options: CertificatesOptions, settings: Settings) -> ExitStatus:
-    max_age = parse_max_age(options.max_age, "26h, 7d or 2w") if options.max_age else None
+    max_age = parse_age_limit(options.max_age) if options.max_age else None
     certificates, verifications = _read_chains(options.key, settings)
     metrics_file = MetricsFile(Path(options.metrics or ""), "swarmdrill_certificate")
     problem_count = len(certificates.problems) + len(verifications.problems)
@@ -59,9 +65,13 @@ def _check(options: CertificatesOptions, settings: Settings) -> ExitStatus:
     needs_certificate = bool(certificates.other_key_notes) or not verifications.results
     has_passed = _check_certificates(certificates, check, needs_one=needs_certificate)
     if verifications != Chain():
-        has_passed &= _check_verifications(verifications, check)
+        # A night on a read-only disk, or one on which the job never starts, leaves no trace but the age.
+        max_age = parse_age_limit(options.max_age or DEFAULT_MAX_AGE)
+        has_passed &= _check_verifications(verifications, replace(check, max_age=max_age))
     if options.metrics:
         metrics_file.write()
+    if options.page:
+        year.write_page(options.page, settings.reports_dir, _read_key(options.key, settings), "--page")
     return ExitStatus.GOOD if has_passed else ExitStatus.FAILED
 
 
@@ -70,8 +80,12 @@ def _read_chains(key_path: Path | None, settings: Settings) -> tuple[Chain[Certi
     directories = (reports / HISTORY_DIRECTORY, reports / VERIFICATIONS_DIRECTORY)
     if not key_path and not any(any(directory.glob("*.json")) for directory in directories):
         return Chain(), Chain()  # before the first drill, there is no default key either
-    key = signature.read_public_key(Path(key_path or signing_keys.find_public_key(settings)))
+    key = _read_key(key_path, settings)
     return files.read_certificate_history(reports, key), verification_store.read_chain(reports, key)
+
+
+def _read_key(path: Path | None, settings: Settings) -> Ed25519PublicKey:
+    return signature.read_public_key(Path(path or signing_keys.find_public_key(settings)))
 
 
 def _check_certificates(chain: Chain[Certificate], check: _Check, *, needs_one: bool) -> bool:
@@ -111,19 +125,31 @@ def _check_verifications(chain: Chain[PastRun], check: _Check) -> bool:
             backup, verdict = standing.latest.backup, standing.latest.verdict.value
             text = message("{name}: the latest result for {path} is {verdict}", name=name, path=backup, verdict=verdict)
             runs.failures.append(text)
-    is_superseded = False
-    if standings and verification_store.is_last_run_unfinished(check.reports):
-        is_superseded = not directory_lock.is_held(check.reports)
+    last_passed = {name: standing.last_good for name, standing in standings.items()}
+    outdated = {name for name, run in last_passed.items() if _is_overdue(run, check.max_age)}
+    for name, start in latest_verifications.find_unfinished(standings, starts.read_starts(check.reports)).items():
         unfinished = message("the latest `swarmdrill {command}` has not completed", command="verify --drill")
-        (runs.failures if is_superseded else runs.incomplete).append(unfinished)
-    latest_verifications.add_metrics(check.metrics, [*standings.values()], is_superseded=is_superseded)
+        text = message("{name}: {why}", name=name, why=unfinished)
+        if start.is_running:
+            runs.incomplete.append(text)
+        else:
+            runs.failures.append(text)
+            outdated.add(name)
+    latest_verifications.add_metrics(check.metrics, [*standings.values()], outdated)
     advice = message(
         "Run `swarmdrill verify --drill` until it passes. To retire a drill, move its last result and all older ones "
         "out of {path}.",
         path=check.reports / VERIFICATIONS_DIRECTORY,
     )
-    last_passed = {name: standing.last_good for name, standing in standings.items()}
-    return _report_runs(runs, last_passed, advice, check) and not chain.problems
+    has_passed = _report_runs(runs, last_passed, advice, check)
+    if outdated and not runs.failures:
+        print_message(advice)
+        print_message(message("If it does not run every night, pass a limit such as --max-age=8d."))
+    return has_passed and not chain.problems
+
+
+def _is_overdue(last_pass: ChainedResult | None, max_age: timedelta | None) -> bool:
+    return max_age is not None and (last_pass is None or files.age(last_pass) > max_age)
 
 
 def _print_row(result: ChainedResult, verdict: str, subject: str) -> None:
@@ -157,7 +183,7 @@ def _report_ages(last_passed: Mapping[str, ChainedResult | None], max_age: timed
     """Print when each drill last passed, and return whether all of them passed within the limit."""
     all_recent = True
     for name, certificate in last_passed.items():
-        if certificate is not None and files.age(certificate) <= max_age:
+        if certificate and not _is_overdue(certificate, max_age):
             issued = f"{certificate.issued:%Y-%m-%d %H:%M}"
             print_message(message("✓ {name}: the last passing drill was on {issued}", name=name, issued=issued))
             continue

@@ -128,12 +128,15 @@ class CertificatesOptions(Options):
     require_latest: bool
     key: Path | None
     metrics: str | None
+    page: Path | None
 
 
 def add_certificates_arguments(parser: argparse.ArgumentParser) -> None:
     add_option(parser, "--reports-dir", "DIR", message("reports directory of `certify` (default reports)"))
-    add_option(parser, "--max-age", "TIME", message("fail if the last passing drill is older than this: 26h, 7d, 2w"))
+    age_help = message("fail if the last pass is older than this: 7d, any (default: 26h for real backups, else any)")
+    add_option(parser, "--max-age", "TIME", age_help)
     help_text = message("also fail if a drill's latest run left out disasters, or is still going on")
     add_flag(parser, "--require-latest", help_text)
     add_path(parser, "--key", "FILE", message("public key (default: the one in the work directory)"))
     add_option(parser, "--metrics", "FILE", message("write metrics for the Prometheus textfile collector"))
+    add_path(parser, "--page", "FILE", message("write an HTML page with the last year of `verify --drill`"))

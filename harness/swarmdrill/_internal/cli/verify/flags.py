@@ -7,7 +7,7 @@ from pathlib import Path
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
-from swarmdrill._internal.cli.shared_options import JobOptions, Options
+from swarmdrill._internal.cli.shared_options import JobOptions, Options, add_quiet_option
 
 UNLOCK_KEY_VARIABLE = "SWARMDRILL_UNLOCK_KEY"
 
@@ -76,6 +76,7 @@ class VerifyOptions(JobOptions, UnlockOptions):
     drill: Path | None
     env: Sequence[str]
     accept_size: Sequence[str]
+    check: bool
 
 
 def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
@@ -91,13 +92,14 @@ def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
     add_repeatable(parser, "--expect", "KIND=NAME", message("fail if this object is missing: stack=web, secret=tls"))
     add_path(parser, "--policy", "FILE", message("TOML file with requirements for the backups"))
     add_flag(parser, "--json", message("print only the result, as JSON"))
+    add_quiet_option(parser)
     add_path(parser, "--metrics", "FILE", message("write the verdict as Prometheus metrics"))
     add_path(parser, "--drill", "FILE", message("restore the data too, with the restore steps of this drill file"))
     add_repeatable(parser, "--env", "NAME", message("with --drill: give the steps this variable from the environment"))
     size_help = message("with --drill: take the new size of this store or database as its baseline")
     add_repeatable(parser, "--accept-size", "NAME", size_help)
     add_path(parser, "--key", "FILE", message("with --drill: private signing key (see `keygen`)"))
-    parser.set_defaults(quiet=False)
+    add_flag(parser, "--check", message("with --drill: only validate the request; boot no lab, and sign nothing"))
 
 
 def add_latest_option(parser: argparse.ArgumentParser) -> None:

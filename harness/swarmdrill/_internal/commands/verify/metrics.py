@@ -9,8 +9,14 @@ from swarmdrill._internal.reports.metrics_file import MetricsFile
 # It loads the lab.
 lazy from swarmdrill._internal.commands.verify.drill.report import DrillVerification
 
+_PREFIX = "swarmdrill_verify"
 _BACKUP_TIME = ("backup_timestamp_seconds", "The time from which the age of a backup is counted")
 _CERTIFICATE_END = ("certificate_end_timestamp_seconds", "When the certificate in a backup expires")
+
+
+def is_own_file(file: Path) -> bool:
+    """Return whether the file has the metrics of an earlier run."""
+    return file.is_file() and f"# HELP {_PREFIX}_verdict ".encode() in file.read_bytes()
 
 
 def write_unknown(began: datetime, file: Path, *, offline: bool) -> None:
@@ -34,7 +40,7 @@ def write_for_drill(result: DrillVerification, file: Path) -> None:
         metrics.set(*_BACKUP_TIME, written.timestamp(), backup=result.backup, node="")
     recovery_description = "Time from the first restore step until all checks passed"
     measurements = (
-        ("unproven", "Listed stores and queries that the run did not prove", len(result.missing_proof)),
+        ("unproven", "Listed stores and queries without proof, even if accepted", len(result.missing_proof)),
         ("backup_size_bytes", "Size of the backup's files", result.backup_bytes),
         ("restored_size_bytes", "Size of the listed volumes after the restore", result.restored_bytes),
         ("restore_duration_seconds", "Time that the restore steps took", result.restore_seconds),
@@ -43,12 +49,15 @@ def write_for_drill(result: DrillVerification, file: Path) -> None:
     for name, description, value in measurements:
         if value is not None:
             metrics.set(name, description, value)
+    for size in result.sizes:
+        if size.amount is not None:
+            metrics.set(f"store_{size.unit}", f"The {size.unit} of a restored store", size.amount, store=size.name)
     metrics.write()
 
 
 def _describe_run(file: Path, began: datetime, verdict: BackupVerdict, *, offline: bool) -> MetricsFile:
     """Return the metrics that every run has."""
-    metrics = MetricsFile(file, "swarmdrill_verify")
+    metrics = MetricsFile(file, _PREFIX)
     metrics.set("last_run_timestamp_seconds", "Time of the last verification", began.timestamp())
     metrics.set("offline", "1 if only the files were checked, without a restore", offline)
     description = "1 for the verdict of the last run, 0 for the others"

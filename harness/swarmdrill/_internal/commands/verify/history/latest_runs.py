@@ -1,10 +1,11 @@
 """Judge the chain of `verify --drill` for `certificates`: each drill's latest run, and its last good one."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from swarmdrill._internal.commands.verify.history.records import PastRun
+from swarmdrill._internal.commands.verify.history.starts import Likeness, Start
 from swarmdrill._internal.commands.verify.history.store import walk_back
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.reports.metrics_file import MetricsFile
@@ -14,10 +15,18 @@ _WORST_FIRST = (BackupVerdict.FAILED, BackupVerdict.UNKNOWN, BackupVerdict.GOOD)
 
 @dataclass(frozen=True)
 class Standing:
-    """A drill's latest run and its last good one. If several swarms share the drill's name, these are the worst."""
+    """A drill's latest run and its last good one. If several swarms share the drill's name, these are the worst.
+
+    Args:
+        current: the latest run of each of those swarms.
+        lapsed: that of each swarm or copy that has had no result since `turn_began`, and so no longer counts.
+    """
 
     latest: PastRun
     last_good: PastRun | None
+    current: Sequence[PastRun]
+    lapsed: Sequence[PastRun]
+    turn_began: datetime | None
 
 
 def find_standings(runs: Mapping[str, PastRun]) -> dict[str, Standing]:
@@ -36,7 +45,13 @@ def find_standings(runs: Mapping[str, PastRun]) -> dict[str, Standing]:
         latest = min((runs[digest] for digest in reversed(current)), key=lambda run: _WORST_FIRST.index(run.verdict))
         good_runs = [good for digest in current if (good := _find_last_good(runs, digest))]
         last_good = min(good_runs, key=lambda run: run.issued) if len(good_runs) == len(current) else None
-        standings[name] = Standing(latest, last_good)
+        standings[name] = Standing(
+            latest,
+            last_good,
+            current=[runs[digest] for digest in current],
+            lapsed=[runs[digest] for digest in ends if digest not in current],
+            turn_began=turn_before.issued if turn_before else None,
+        )
     return standings
 
 
@@ -47,8 +62,31 @@ def _find_last_good(runs: Mapping[str, PastRun], digest: str) -> PastRun | None:
     return None
 
 
-def add_metrics(metrics: MetricsFile, standings: Sequence[Standing], *, is_superseded: bool) -> None:
-    """Add each drill's verdict and times. `is_superseded` means that a later run has ended without a verdict."""
+def find_unfinished(standings: Mapping[str, Standing], starts: Iterable[Start]) -> dict[str, Start]:
+    """Return each drill's later run that has no result, by the drill's name. One that has ended outranks others."""
+    unfinished: dict[str, Start] = {}
+    for start in sorted(starts, key=lambda start: start.is_running):
+        for run in _select_superseded(start, standings.values()):
+            unfinished.setdefault(run.name, start)
+    return unfinished
+
+
+def _select_superseded(start: Start, standings: Iterable[Standing]) -> list[PastRun]:
+    """Return the latest runs that a start should have followed, which are those that are most like it.
+
+    So a mistyped drill file counts for all drills, until each has run again.
+    """
+    runs: list[PastRun] = []
+    for standing in standings:
+        runs += standing.current
+        if standing.turn_began and start.began > standing.turn_began:  # the start was that swarm's turn
+            runs += (run for run in standing.lapsed if start.rate_likeness(run) is Likeness.SAME_BACKUP)
+    best = max(map(start.rate_likeness, runs), default=Likeness.NONE)
+    return [run for run in runs if start.rate_likeness(run) is best and run.issued < start.began]
+
+
+def add_metrics(metrics: MetricsFile, standings: Sequence[Standing], outdated: Collection[str]) -> None:
+    """Add each drill's verdict and times. A pass counts as unknown if the drill's name is in `outdated`."""
     for standing in standings:
         latest, drill = standing.latest, standing.latest.name
         description = "Time of the last restore of a real backup"
@@ -57,7 +95,8 @@ def add_metrics(metrics: MetricsFile, standings: Sequence[Standing], *, is_super
             description = "Time of the last good restore of a real backup"
             seconds = standing.last_good.issued.timestamp()
             metrics.set("verification_last_success_timestamp_seconds", description, seconds, drill=drill)
-        verdict = BackupVerdict.UNKNOWN if is_superseded and latest.verdict is BackupVerdict.GOOD else latest.verdict
+        is_outdated_pass = drill in outdated and latest.verdict is BackupVerdict.GOOD
+        verdict = BackupVerdict.UNKNOWN if is_outdated_pass else latest.verdict
         description = "1 for the last verdict on a real backup, 0 for the others"
         for possible in BackupVerdict:
             metrics.set("verification_verdict", description, verdict is possible, drill=drill, verdict=possible.value)

@@ -14,32 +14,16 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.history.records import Origin, PastRun
 from swarmdrill._internal.reports import result_chain, signature
 from swarmdrill._internal.reports.result_chain import Chain, ChainProblem
-from swarmdrill._internal.reports.signed_results import ARCHIVE_TIME_FORMAT, VERIFICATIONS_DIRECTORY, ResultFiles
+from swarmdrill._internal.reports.signed_results import VERIFICATIONS_DIRECTORY, ResultFiles
 
 RESULT_FILE = "verification.json"
 PAGE_FILE = "verification.html"
 FILES = ResultFiles(signature.VERIFICATION_PREDICATE, RESULT_FILE, (PAGE_FILE,), VERIFICATIONS_DIRECTORY)
-_LAST_START_FILE = "swarmdrill-last-verification.txt"
 _ADAPTER = TypeAdapter(PastRun)
 
 
 def read_chain(reports: Path, key: Ed25519PublicKey) -> Chain[PastRun]:
     return result_chain.read_chain(reports / VERIFICATIONS_DIRECTORY, key, RESULT_FILE, _ADAPTER.validate_python)
-
-
-def record_start(reports: Path, issued: datetime) -> None:
-    """Record that a run has begun, so that an earlier good result cannot stand in for one that ends without any."""
-    if (reports / VERIFICATIONS_DIRECTORY).is_dir():
-        (reports / _LAST_START_FILE).write_text(issued.strftime(ARCHIVE_TIME_FORMAT), encoding="ascii")
-
-
-def is_last_run_unfinished(reports: Path) -> bool:
-    """Return whether the run that began last has left no result, or none yet."""
-    if not (reports / _LAST_START_FILE).is_file():
-        return False
-    began = (reports / _LAST_START_FILE).read_text(encoding="ascii", errors="replace")
-    results = result_chain.list_results(reports / VERIFICATIONS_DIRECTORY)
-    return not any(path.name.startswith(f"{began}-") for path in results)
 
 
 def walk_back(runs: Mapping[str, PastRun], digest: str) -> Iterator[tuple[str, PastRun]]:
@@ -82,6 +66,11 @@ def read_history(reports: Path, key: Ed25519PublicKey) -> History:
 def relative_to_reports(path: Path, reports: Path) -> str:
     """Return a path that stays the same when the project moves, and when a link in it gets another target."""
     return os.path.relpath(path, reports)
+
+
+def locate(drill_file: Path, backup: Path, reports: Path) -> Origin:
+    """Return the part of a run's origin that its command line gives."""
+    return Origin(relative_to_reports(drill_file, reports), relative_to_reports(backup, reports))
 
 
 def find_predecessor(runs: Mapping[str, PastRun], run: PastRun, reports: Path, *, has_own_name: bool) -> str:
