@@ -1,40 +1,23 @@
 """`verify --offline --latest` and `inspect` on a directory with old, failed, one-off and oddly dated backups."""
 
 import io
-import os
 import random
 import re
-import shlex
-import tarfile
 import zipfile
-from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
-from fakes.logs.backup_builder import CLUSTER, NOW, UNLOCK_KEY, UPDATED, BackupBuilder, encode_member
+from fakes.logs.backup_builder import CLUSTER, UNLOCK_KEY, UPDATED, BackupBuilder, encode_member
+from fakes.logs.dated_backups import HOUR, LATEST, TODAY, enter_directory, save, tar
 from fakes.logs.log_builder import encode_message
-from manual.clock import reading_backups_at
 from swarmdrill._internal.backup.inspector import archives
 from swarmdrill._internal.backup.layout import WAL
-from swarmdrill._internal.cli.main import main
-
-HOUR = timedelta(hours=1)
-TODAY = NOW + 1000 * HOUR
-LATEST = "verify --offline --latest b"
 
 
 @pytest.fixture(autouse=True)
 def run(capsys, monkeypatch, tmp_path):
-    monkeypatch.chdir(tmp_path)
-    Path("pytest.toml").write_text("[pytest]")  # ends the search for settings
-
-    def run_command(command):
-        with reading_backups_at(TODAY):
-            status = main(shlex.split(command))
-        return status, "".join(capsys.readouterr())
-
-    return run_command
+    return enter_directory(capsys, monkeypatch, tmp_path)
 
 
 def state(hours, node="n1", *, hot=False, **options):
@@ -44,22 +27,6 @@ def state(hours, node="n1", *, hot=False, **options):
     meta = encode_message({1: encode_message({1: 4}), 3: encode_message({1: int((TODAY - hours * HOUR).timestamp())})})
     builder.change(CLUSTER, encode_message({1: b"c1", 2: meta}), UPDATED)
     return builder.build_files() | ({f"{WAL}/0.tmp": b""} if hot else {})
-
-
-def save(name, content, hours):
-    Path(name).parent.mkdir(parents=True, exist_ok=True)
-    Path(name).write_bytes(content)
-    os.utime(name, ((TODAY - hours * HOUR).timestamp(),) * 2)
-
-
-def tar(files, hours):
-    content = io.BytesIO()
-    with tarfile.open(fileobj=content, mode="w") as archive:
-        for name, data in files.items():
-            member = tarfile.TarInfo(f"swarm/{name}")
-            member.size, member.mtime = len(data), (TODAY - hours * HOUR).timestamp()
-            archive.addfile(member, io.BytesIO(data))
-    return content.getvalue()
 
 
 def save_state(name, hours, node="n1", **options):

@@ -4,7 +4,7 @@ Each scan result is a `StateFiles` (one backup of one node), an `UnreadableBacku
 """
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from pathlib import Path
@@ -14,6 +14,7 @@ from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set
 from swarmdrill._internal.backup.inspector.dated_paths import is_dated_before, job_of, sortable_dates
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect
 from swarmdrill._internal.backup.inspector.old_archives import OldArchives
+from swarmdrill._internal.backup.inspector.predecessor import compare_with_earlier, is_of_other_swarm
 from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, ScanResult, SkippedFile, UnreadableBackup
 from swarmdrill._internal.backup.inspector.series import name_words
 from swarmdrill._internal.backup.inspector.source import STDIN, Exclusions, scan
@@ -70,6 +71,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     backups are all good and newer.
     """
     newest_by_node: dict[str, StateFiles] = {}  # by node id
+    previous_by_node: dict[str, StateFiles] = {}  # the backup before each of those
     failures: list[UnreadableBackup] = []
     for result in results:
         if isinstance(result, SkippedFile):
@@ -83,6 +85,8 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
         else:
             older, newer = _in_order(newest_by_node[result.node_id], result)
             newest_by_node[result.node_id] = newer
+            if older.modified_at != newer.modified_at:  # otherwise it is a second copy, such as latest.tar
+                _, previous_by_node[result.node_id] = _in_order(previous_by_node.get(result.node_id, older), older)
             # `modified_at` is the newest file's time, so a later backup that lost that file only looks older. Check it.
             may_be_later = _backup_time_upper_bound(older) >= newer.modified_at.timestamp()
             if may_be_later and not older.is_worker and not _is_earlier_run(older, newer):
@@ -92,6 +96,29 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     yield from (files for files in newest_by_node.values() if files.is_worker)
     manager_backups = [files for files in newest_by_node.values() if not files.is_worker]
     yield from _skip_outdated(manager_backups, failures, now, unlock_keys)
+    if manager_backups:
+        yield from _compare_newest(manager_backups, previous_by_node, now, unlock_keys)
+
+
+def _compare_newest(
+    manager_backups: Sequence[StateFiles],
+    previous_by_node: Mapping[str, StateFiles],
+    now: datetime,
+    unlock_keys: Sequence[bytes],
+) -> Iterator[ScanResult]:
+    """Compare the newest of the managers' backups with the run before it, and with the last of an earlier swarm."""
+    *others, newest_files = sorted(manager_backups, key=lambda files: files.modified_at)
+    newest = inspect(newest_files, now, unlock_keys=unlock_keys)
+    foreign = (files for files in reversed(others) if _cluster_id(files) != _cluster_id(newest_files))
+    inspected = (inspect(files, now, unlock_keys=unlock_keys) for files in foreign)
+    earlier_swarm = next((each for each in inspected if _is_of_earlier_swarm(each, newest)), None)
+    own_previous = previous_by_node.get(newest_files.node_id)
+    previous = inspect(own_previous, now, unlock_keys=unlock_keys) if own_previous else earlier_swarm
+    yield from compare_with_earlier(newest, previous, earlier_swarm)
+
+
+def _cluster_id(files: StateFiles) -> str:
+    return identity.cluster_id if (identity := files.identity) else ""
 
 
 def _in_order(one: StateFiles, other: StateFiles) -> tuple[StateFiles, StateFiles]:
@@ -230,9 +257,7 @@ def _is_of_former_manager(files: StateFiles, inspection: Inspection, newest: Ins
 
 def _is_of_earlier_swarm(backup: Inspection, newest: Inspection) -> bool:
     """Whether a backup is of another swarm than the `newest`, and from an earlier run. Two live swarms are refused."""
-    if not backup.identity or not newest.identity or backup.identity.cluster_id == newest.identity.cluster_id:
-        return False
-    return newest.state_time - backup.state_time > SAME_RUN_WINDOW
+    return is_of_other_swarm(backup, newest) and newest.state_time - backup.state_time > SAME_RUN_WINDOW
 
 
 def _oldest_good_backup_time(newest: Sequence[tuple[StateFiles, Inspection]]) -> float:

@@ -11,6 +11,7 @@ from itertools import pairwise
 from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.backup.inspector.archives import InnerArchive, has_definite_archive_name
+from swarmdrill._internal.backup.inspector.dated_paths import job_of
 from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, UnidentifiedFile
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
@@ -65,6 +66,11 @@ def name_words(path: str, *, keep_host_numbers: bool = False) -> Words:
     """
     words = _split_words(_EXTENSIONS.sub(" ", path), keep_host_numbers)
     return tuple(word for word in words if word not in _ROTATION_WORDS)
+
+
+def run_words(name: str) -> Words:
+    """Return the words that the directories of one job's runs share. Unlike in `name_words`, daily is not weekly."""
+    return tuple(_split_words(" ".join(job_of(name)), keep_host_numbers=True))
 
 
 def _split_words(text: str, keep_host_numbers: bool = False) -> Iterator[str]:

@@ -19,6 +19,8 @@ from io import BufferedReader
 from pathlib import Path, PurePath, PurePosixPath
 
 from swarmdrill._internal.backup.inspector import archives, formats
+from swarmdrill._internal.backup.inspector.dated_paths import job_of
+from swarmdrill._internal.backup.inspector.missed_nights import find_missed_nights
 from swarmdrill._internal.backup.inspector.old_archives import OldArchives
 from swarmdrill._internal.backup.inspector.repositories import RepositoryFormat, find_repository, recognise_repository
 from swarmdrill._internal.backup.inspector.results import (
@@ -29,7 +31,7 @@ from swarmdrill._internal.backup.inspector.results import (
     UnreadableBackup,
 )
 from swarmdrill._internal.backup.inspector.selection import skip_spare_copies
-from swarmdrill._internal.backup.inspector.series import BackupSeries, find_stateless_siblings
+from swarmdrill._internal.backup.inspector.series import BackupSeries, find_stateless_siblings, name_words
 from swarmdrill._internal.backup.inspector.split_archives import split_archive_error
 from swarmdrill._internal.backup.inspector.state_directories import BackupTooLarge, MemoryBudget, StateFileCollector
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
@@ -108,32 +110,72 @@ def scan(
     reader = _Reader(budget, exclusions, old_archives=old_archives)
     series = BackupSeries(str(backup))  # the backups found so far
     unidentified: list[UnidentifiedFile] = []
-    has_reported_error = False
+    with_state: set[Path] = set()  # the archives and directories
+    reported: list[UnreadableBackup | SkippedFile] = []
     for each in _read_path(reader, backup):  # hold unidentified files back until all backups are known
         if not isinstance(each, SkippedFile) and exclusions.matches_below(backup, _path_of(each)):
-            yield _exclusion_note(_path_of(each))
+            reported.append(_exclusion_note(_path_of(each)))
+            yield reported[-1]
         elif isinstance(each, UnidentifiedFile):
             unidentified.append(each)
         elif isinstance(each, StateFiles):
             series.add(each)
+            with_state.add(_outermost_path(each))
             yield each
         else:
-            has_reported_error = has_reported_error or isinstance(each, UnreadableBackup)
+            reported.append(each)
             yield each
     if series:  # backups were found, so judge the files without state by their resemblance to them
         if old_archives and unidentified:  # a file without state may be an encrypted copy of a skipped archive
             for old_archive in old_archives.skipped_mtimes:
                 series.add_unread(old_archive)
         classified = (_classify_stateless_file(each, series.find_similar_backup(each)) for each in unidentified)
-        yield from filter(None, classified)
+        for result in filter(None, classified):
+            reported.append(result)
+            yield result
+        if backup.is_dir():
+            yield from _report_missed_nights(backup, with_state, reported, exclusions, old_archives)
     elif any(each.problem for each in unidentified):  # no backup was found, so any unreadable file may have been one
         unreadable = [each for each in unidentified if each.problem]
-        reported = [each for each in unreadable if each.is_archive] or unreadable[
-            :1
-        ]  # there may be thousands of chunks
-        yield from (UnreadableBackup(one.path, one.problem, one.modified_at) for one in reported if one.problem)
-    elif not has_reported_error:
+        shown = [each for each in unreadable if each.is_archive] or unreadable[:1]  # there may be thousands of chunks
+        yield from (UnreadableBackup(one.path, one.problem, one.modified_at) for one in shown if one.problem)
+    elif not any(isinstance(each, UnreadableBackup) for each in reported):
         yield UnreadableBackup(str(backup), _no_state_error(backup))
+
+
+def _report_missed_nights(
+    top: Path,
+    with_state: set[Path],
+    reported: Sequence[UnreadableBackup | SkippedFile],
+    exclusions: Exclusions,
+    old_archives: OldArchives | None,
+) -> Iterator[UnreadableBackup | SkippedFile]:
+    """Report each job's last directory if it has no state, unless a file in it has been reported as the backup."""
+    files = {path for path in with_state if path.is_file()}  # `_find_failed_run_folders` covers unpacked states
+    jobs = {job_of(str(path)) for path in files}
+    unread = {path for path in (old_archives.skipped_mtimes if old_archives else ()) if job_of(str(path)) in jobs}
+    names = {name_words(path.name) for path in files}
+    explained = [*with_state]
+    for each in reported:
+        if isinstance(each, UnreadableBackup) or name_words(Path(each.path).name) in names:
+            explained.append(Path(each.path))
+    for night in find_missed_nights(top, files | unread):
+        folder = night.folder
+        if exclusions.matches_below(top, folder) or any(path.is_relative_to(folder) for path in explained):
+            continue
+        if night.was_due:
+            yield UnreadableBackup(str(folder), _no_state_error(folder), night.written, str(night.last_good))
+        else:
+            note = message("Skipped a newer directory without swarm state: {file}", file=folder)
+            yield SkippedFile(str(folder), note)
+
+
+def _outermost_path(files: StateFiles) -> Path:
+    """Return the file or the state directory, on this host, from which a state was read."""
+    source, _ = files.location
+    if isinstance(source, Path) and source.is_dir():
+        return _path_of(files)
+    return Path(str(source.outer if isinstance(source, archives.InnerArchive) else source))
 
 
 def _read_path(reader: _Reader, path: Path) -> Iterator[_Result]:
