@@ -57,11 +57,12 @@ class RealBackup:
         (BACKUP / "data").write_text(pack({"users": File.of(users)}), encoding="ascii")
 
     def _run_on_host(self, *argv: str, **_: object) -> str:
-        if argv[0] == "run":  # the helper container that copies the backup
+        if argv[0] == "run":  # the helper container that mounts or copies the backup
             assert self._project.provider.is_isolated, "a real backup has entered an open lab"
             target = argv[-1].removeprefix("/proc/1/root")
             for path in BACKUP.iterdir():
                 self._project.world.daemons["manager1"].files.write(f"{target}/{path.name}", File.of(path.read_bytes()))
+            return "" if "cp" in argv else "mounted"
         return ""
 
     def _unpack(self, command: Command) -> None:

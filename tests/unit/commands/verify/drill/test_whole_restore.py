@@ -315,17 +315,18 @@ def test_data_that_cannot_be_read_gives_no_verdict(verify):
 
 
 @pytest.mark.parametrize("failure", [MachineFailure.UNREACHABLE, MachineFailure.KILLED], ids=lambda each: each.name)
-@pytest.mark.parametrize("phase", ["copy the backup", CHECK_PHASE])
+@pytest.mark.parametrize("phase", ["put the backup", CHECK_PHASE])
 def test_lab_failure_gives_no_verdict(verify, phase, failure):
     verify.project.when(phase, partial(verify.project.world.inject_failure, "manager1", failure))
     assert verify.run()[0] == 3
     assert "manager1" in verify.unknown_causes
 
 
-def test_backup_that_changes_during_the_copy_gives_no_verdict(verify):
-    verify.project.when("copy the backup", partial((BACKUP / "new").write_text, "tonight's backup"))
+@pytest.mark.parametrize("phase", ["put the backup", CHECK_PHASE])
+def test_backup_that_changes_during_the_run_gives_no_verdict(verify, phase):
+    verify.project.when(phase, partial((BACKUP / "new").write_text, "tonight's backup"))
     assert verify.run() == [3]
-    assert "changed while it was copied" in verify.unknown_causes
+    assert "changed during the test" in verify.unknown_causes
 
 
 def test_lab_that_did_not_stay_isolated_gives_no_verdict(verify):
@@ -404,9 +405,9 @@ def test_version_2_needs_more_than_some_rows(verify, data, status, rulings):
 
 def test_backup_that_is_deleted_during_the_copy_gives_no_verdict(verify):
     verify.project.provider.host.docker = lambda *_, **__: ""
-    verify.project.when("copy the backup", partial(BACKUP.rename, "elsewhere"))
+    verify.project.when("put the backup", partial(BACKUP.rename, "elsewhere"))
     assert verify.run() == [3]
-    assert "changed while it was copied" in verify.unknown_causes
+    assert "changed during the test" in verify.unknown_causes
 
 
 @pytest.mark.parametrize(("state", "status"), [("exited", 0), ("running", 3)])

@@ -55,6 +55,7 @@ class RealBackupRequest:
     starts_bare: bool = True  # otherwise the lab deploys the stacks first
     placeholders: Sequence[str] = ()  # the names of the secrets for which the lab has no real value
     environment: Mapping[str, str] = field(default_factory=dict)  # the user's, for deploying the stacks
+    may_mount: bool = True  # otherwise every part of the backup is copied
 
     @property
     def restores_state(self) -> bool:

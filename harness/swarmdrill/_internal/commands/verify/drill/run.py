@@ -18,7 +18,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, sum
 from swarmdrill._internal.base.note_kinds import NoteKind
 from swarmdrill._internal.commands.verify.drill import machines
 from swarmdrill._internal.commands.verify.drill.advice import explain_findings
-from swarmdrill._internal.commands.verify.drill.copying import container_name, copy_backup
+from swarmdrill._internal.commands.verify.drill.copying import container_name, require_unchanged, supply_backup
 from swarmdrill._internal.commands.verify.drill.damage import with_earlier_damage
 from swarmdrill._internal.commands.verify.drill.data import NewestFile, watch_removed_containers
 from swarmdrill._internal.commands.verify.drill.deployment import EmptiedLab, deploy_and_empty
@@ -84,6 +84,7 @@ class RealBackupOutcome:
     newest_files: Sequence[NewestFile] = ()
     unopened_files: frozenset[Path] = frozenset()  # those of the request's `watched_files` that the restore did not use
     query_times: dict[str, float] = field(default_factory=dict)  # what each query with a `max_age` printed
+    is_hindered_by_mount: bool = False  # whether the restore may go differently on a copy of the backup
     bad_request: Message = NO_MESSAGE  # the text of a UsageProblem that stopped the run
 
 
@@ -130,7 +131,7 @@ def _kill_machines(cluster: Cluster) -> None:
 def _restore_and_judge(
     request: RealBackupRequest, roles: MachineRoles, outcome: RealBackupOutcome, emptied: EmptiedLab | None
 ) -> None:
-    """Copy the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
+    """Put the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
     cluster = roles.cluster
     drill = request.drill.spec  # the parsed drill.yaml; `request.drill` also knows where it was loaded from
     concealer = request.private_log.concealer
@@ -138,10 +139,10 @@ def _restore_and_judge(
     concealer.declare_public(ON_SHARE, *(each.name for each in declared.share_plan.shares))
     cluster.on_each(watch_removed_containers, cluster.machines)
     copy_began = time.time()
-    targets = copy_backup(request, roles)
+    supplied = supply_backup(request, roles)
     outcome.copy_seconds = time.time() - copy_began
     open_watch = OpenWatch(request.watched_files, roles)
-    open_watch.start(targets)
+    open_watch.start(supplied.targets)
     raft_starts = RaftStarts.from_current_logs(cluster)
     restore_began = time.time()
     images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)  # gives the nodes their images
@@ -151,6 +152,7 @@ def _restore_and_judge(
         outcome.restore_seconds = time.time() - restore_began
     step_findings = [*check_steps(step_runs)]
     outcome.judgement = Judgement(step_findings)  # provisional: stands only if the lab fails before the end
+    outcome.is_hindered_by_mount = supplied.has_hindered(step_runs)
     own_backups = emptied.describe_own_backups(declared, since=restore_began) if emptied else []
 
     checkpoint: Checkpoint | None = None  # the final observation of the swarm; stays None if a restore step failed
@@ -179,6 +181,7 @@ def _restore_and_judge(
         if expectations := checkpoint.observation.expectations:
             outcome.notes += _describe_databases(expectations.databases, declared)
 
+    require_unchanged(request)
     outcome.unopened_files = open_watch.list_unopened()  # only now, because a task may load a dump as it starts
     # Both map services to image names. A stand-in is a stub for a missing image; an unpinned image has lost its digest.
     concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
