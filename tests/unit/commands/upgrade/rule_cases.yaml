@@ -10,6 +10,7 @@ local-volume-unpinned:
   - {nodes: [26.1.5]}
   - {deploy: {mode: global}}
   - {deploy: {placement: {constraints: [node.labels.n == 0]}}}
+  - {nodes: [], deploy: {placement: {constraints: [node.labels.n == 0]}}}
 anonymous-volume:
   - warning
   - {to: 28.5.2, volumes: [/d], nodes: [26.1.5]}
@@ -205,6 +206,7 @@ nftables-feature:
   - {to: 29.6.0, daemon: {firewall-backend: nftables}}
   - {to: 29.5.0}
   - {daemon: {firewall-backend: nftables, features: {swarm-nftables: true}}}
+  - {to: 29.10.0}
 swarm-cronjob-api:
   - error
   - {to: 25.0.0, image: crazymax/swarm-cronjob:1.12.0, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}
@@ -348,6 +350,22 @@ socketcall-32-bit:
   - {to: 29.4.2, image: i386/debian}
   - {to: 29.4.3}
   - {image: debian}
+loopback-registry:
+  - warning
+  - {to: 29.10.0, daemon: {insecure-registries: ['registry.internal:5000']}}
+  - {to: 29.9.3}
+  - {daemon: {log-driver: local}}
+  - {daemon: {insecure-registries: ['registry.internal:5000', 127.0.0.0/8]}}
+obsolete-socket-families:
+  - warning
+  - {to: 29.10.0, image: netatalk/netatalk}
+  - {to: 29.9.3}
+  - {image: debian}
+ingress-host-firewall:
+  - warning
+  - {to: 29.9.3, ports: ['80:80']}
+  - {to: 29.10.0}
+  - {daemon: {userland-proxy: false}}
 layer-extraction:
   - warning
   - {to: 29.7.1}

@@ -15,7 +15,7 @@ from swarmdrill._internal.lab.machines.containers.provider import Containers
 
 HERE = Path(__file__).parent
 BY_TAG = "Risks only for some releases of an image whose tag names no exact one:"
-ORDINARY = "--current=27.5.1 --to=29.9.0 --stack=ordinary.yaml"
+ORDINARY = "--current=27.5.1 --to=29.10.2 --stack=ordinary.yaml"
 
 
 @pytest.fixture
@@ -58,8 +58,8 @@ def test_risks_that_the_upgrade_adds_come_first_and_are_explained(check):
         "lxc-apparmor",
     ]
     assert "interface-order" in defaults
-    assert general[:2] == ["local-volume-unpinned", "restart-policy"]
-    assert "Known risks to review: 7." in output
+    assert general[0] == "restart-policy"
+    assert "Known risks to review: 6." in output
     assert "drops from 1048576 to 1024" in unwrap(output)
 
 
@@ -189,3 +189,32 @@ def test_a_healthy_proxy_stack_has_only_the_risks_of_its_floating_tags(check):
     output = check("--current=28.5.2 --to=29.9.0 --stack=exact.yaml")
     assert output.startswith("✓")
     assert BY_TAG not in output
+
+
+BY_CONTENTS = "Regressions that depend on what is inside your images:"
+
+
+@pytest.mark.parametrize("current", ["--current=29.4.1", "--current=29.4.3", ""])
+def test_regression_of_image_contents_is_listed_although_no_name_matches(check, current):
+    output = check(f"{current} --to=29.4.2 --stack=game-server.yaml", status=0)
+    assert list_ids(output)[BY_CONTENTS] == ["socketcall-32-bit"]
+    assert "32-bit programs" in unwrap(output)
+
+
+def test_regression_of_image_contents_is_not_listed_for_a_fixed_target(check):
+    assert "socketcall" not in check("--current=29.4.1 --to=29.4.3 --stack=game-server.yaml")
+
+
+def test_regression_of_image_contents_is_listed_once_if_a_name_matches(check):
+    Path("steam.yaml").write_text("services: {game: {image: cm2network/steamcmd}}")
+    output = check("--current=29.4.1 --to=29.4.2 --stack=steam.yaml")
+    assert "game (socketcall-32-bit" in output
+    assert BY_CONTENTS not in output
+
+
+def test_database_on_a_node_label_is_only_noted_as_depending_on_the_nodes(check):
+    database = "{image: postgres, volumes: ['db:/db'], deploy: {placement: {constraints: [node.labels.db == true]}}}"
+    Path("db.yaml").write_text(f"services: {{db: {database}}}\nvolumes: {{db: {{}}}}")
+    output = check("--current=29.9.3 --to=29.10.2 --stack=db.yaml")
+    assert "local-volume-unpinned" not in output
+    assert "placement depends on the nodes: db" in output

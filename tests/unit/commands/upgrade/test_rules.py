@@ -133,8 +133,13 @@ def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
         ),
         pytest.param(
             "local-volume-unpinned",
-            "nodes: [], deploy: {placement: {constraints: [node.labels.n == 0]}}",
+            "nodes: [], deploy: {placement: {constraints: [node.role == manager]}}",
             id="constraint with unknown nodes",
+        ),
+        pytest.param(
+            "local-volume-unpinned",
+            "nodes: [], deploy: {replicas: 2, placement: {constraints: [node.labels.n == 0]}}",
+            id="label for several replicas",
         ),
     ],
 )
@@ -194,7 +199,7 @@ def test_the_general_api_warning_is_only_for_clients_that_no_other_rule_decides(
     assert [rule for rule in rules if check_rule(tmp_path, rule, setup)] == expected
 
 
-@pytest.mark.parametrize("target", ["23.0.6", "24.0.9", "25.0.5", "26.1.5", "27.5.1", "28.5.2", "29.9.0"])
+@pytest.mark.parametrize("target", ["23.0.6", "24.0.9", "25.0.5", "26.1.5", "27.5.1", "28.5.2", "29.10.2"])
 def test_an_ordinary_stack_gets_few_warnings_on_the_last_release_of_a_series(target, tmp_path):
     """The rules must not be noisy: a typical proxy and web service match only those in `expected_by_target`."""
     file = tmp_path / "compose.yaml"
@@ -213,7 +218,7 @@ networks: {{public: {{external: true}}}}
     matched_rules = {each.id for each in checks if each.risk}
     expected_by_target = {
         "28.5.2": {"containerd-open-files"},
-        "29.9.0": {"open-files-limit", "image-store-new-nodes", "ingress-ipv6-exposure"},
+        "29.10.2": {"open-files-limit", "image-store-new-nodes", "ingress-ipv6-exposure"},
     }
     assert matched_rules == expected_by_target.get(target, set())
 

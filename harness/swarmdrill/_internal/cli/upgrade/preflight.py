@@ -33,7 +33,6 @@ from swarmdrill._internal.commands.upgrade.preflight.sources.backup import read_
 from swarmdrill._internal.commands.upgrade.report.checks import exit_status, format_answer, format_checks
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.commands.upgrade.risks.blind_spots import check_outside_clients, list_blind_spots
-from swarmdrill._internal.commands.upgrade.risks.defaults import list_changed_defaults
 from swarmdrill._internal.commands.upgrade.risks.matching import (
     KNOWN_RISKS_CHECK_ID,
     check_current_version_known,
@@ -42,6 +41,7 @@ from swarmdrill._internal.commands.upgrade.risks.matching import (
 from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
 from swarmdrill._internal.commands.upgrade.risks.subjects import current_versions
 from swarmdrill._internal.commands.upgrade.risks.target_advice import check_with_advice, find_advised_version
+from swarmdrill._internal.commands.upgrade.risks.unmatched import list_unmatched_risks
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.lab.machines.build import releases
 
@@ -140,7 +140,7 @@ def run_checks(
     for previous, target in pairwise([start_version, *target_versions]):  # each hop of the upgrade
         check = partial(check_risks, rules, swarms=swarms, daemon_config=daemon_config, previous_version=previous)
         results += check_with_advice(rules, target, check)
-        results += [*list_changed_defaults(rules, current_versions(nodes, previous), target, results)]
+        results += [*list_unmatched_risks(rules, current_versions(nodes, previous), target, results)]
         min_api = rules.default_min_api(target)
         why = message(
             "only known problems were checked; a full check needs the target engine: "

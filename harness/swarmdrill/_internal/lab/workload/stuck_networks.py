@@ -28,9 +28,11 @@ STALE_INTERFACE_ERROR = "error creating vxlan interface: file exists"
 # (moby v26.1.5: UnlockSwarm in daemon/cluster/swarm.go, agentClose in libnetwork/agent.go).
 SWARM_INACTIVE_ERROR = "cannot create a swarm scoped network when swarm is not active"
 # Removes leftover namespaces and VXLAN interfaces, none of which is in use while Docker is stopped. Unmounting a
-# namespace also removes the interfaces in it.
+# namespace also removes the interfaces in it. From Docker 29.10 on, the overlays' namespaces are in a subdirectory.
 CLEANUP_SCRIPT = """
-for name in /run/docker/netns/*; do [ ! -e "$name" ] || { umount --lazy "$name"; rm "$name"; }; done
+for name in /run/docker/netns/* /run/docker/netns/overlay/*; do
+  [ ! -f "$name" ] || { umount --lazy "$name"; rm "$name"; }
+done
 for link in $(ip -oneline link show type vxlan | awk -F '[:@ ]+' '{ print $2 }'); do ip link delete "$link"; done
 """
 # A leader that cannot commit for 30 s tries to hand over, and drops writes meanwhile. If the handover fails, nothing

@@ -59,6 +59,7 @@ class RiskScope(StrEnum):
     COMMON = "common"  # nearly every stack has it
     EXISTING = "existing"  # the current version has it too
     DEFAULT = "default"  # a changed default, although nothing that was checked is known to depend on it
+    CONTENTS = "contents"  # a regression that depends on what is inside an image, although no image's name matches
 
 
 @dataclass(frozen=True)

@@ -13,11 +13,13 @@ from swarmdrill._internal.commands.upgrade.risks.matching import COVERAGE_CHECK_
 from swarmdrill._internal.commands.upgrade.risks.target_advice import ADVISED_VERSION_CHECK_ID
 
 RESULT_SYMBOLS = {CheckResult.PASSING: "✓", CheckResult.UNKNOWN: "?", CheckResult.WARNING: "!", CheckResult.ERROR: "✗"}
-MINOR_SCOPES = (RiskScope.COMMON, RiskScope.DEFAULT, RiskScope.EXISTING)  # a summary only names these risks
+# A summary only names these risks.
+MINOR_SCOPES = (RiskScope.COMMON, RiskScope.CONTENTS, RiskScope.DEFAULT, RiskScope.EXISTING)
 _MAX_COLUMNS = 100
 _MUST_FIX, _ADDED = message("Must be fixed:"), message("Risks of this upgrade:")
 _COMMON = message("Risks of this upgrade for nearly every stack:")
 _BY_TAG = message("Risks only for some releases of an image whose tag names no exact one:")
+_CONTENTS = message("Regressions that depend on what is inside your images:")
 _DEFAULTS = message("Other defaults that change, which a program inside an image may rely on:")
 _ADVISED, _EXISTING = message("Advised version:"), message("Already in your current version:")
 _GENERAL, _NOT_CHECKED, _PASSED = message("Before any upgrade:"), message("Not checked:"), message("Passed:")
@@ -28,6 +30,8 @@ def summarize_minor_risks(risks: Iterable[tuple[str, RiskScope | None]]) -> Iter
     distinct = dict.fromkeys(risks)
     if common := [name for name, scope in distinct if scope is RiskScope.COMMON]:
         yield message("For nearly every stack: {rules:,}", rules=common)
+    if by_contents := [name for name, scope in distinct if scope is RiskScope.CONTENTS]:
+        yield message("Depending on what is inside your images: {rules:,}", rules=by_contents)
     if defaults := [name for name, scope in distinct if scope is RiskScope.DEFAULT]:
         yield message("Other changed defaults: {rules:,}", rules=defaults)
     if existing := [name for name, scope in distinct if scope is RiskScope.EXISTING]:
@@ -53,9 +57,9 @@ def format_answer(checks: Sequence[Check], target_version: str) -> Iterator[str]
 def format_checks(checks: Sequence[Check], *, show_passed: bool = True) -> Iterator[str]:
     """Yield the checks with their advice, under headings and the most severe first.
 
-    Without `show_passed`, the risks that the current version has too are only named, and other defaults have no advice.
+    Without `show_passed`, the risks that the current version has too are only named, and unmatched ones have no advice.
     """
-    headings = [_MUST_FIX, _ADDED, _BY_TAG, _COMMON, _DEFAULTS, _ADVISED, _GENERAL]
+    headings = [_MUST_FIX, _ADDED, _BY_TAG, _COMMON, _CONTENTS, _DEFAULTS, _ADVISED, _GENERAL]
     headings += [_EXISTING, _NOT_CHECKED, _PASSED] if show_passed else [_NOT_CHECKED]
     for heading in headings:
         section = [each for each in checks if _choose_heading(each) == heading]
@@ -66,7 +70,7 @@ def format_checks(checks: Sequence[Check], *, show_passed: bool = True) -> Itera
         for check in sorted(section, key=lambda each: each.risk is None):
             groups.setdefault((check.id, check.advice), []).append(check)
         for group in groups.values():
-            if heading == _DEFAULTS:
+            if heading in (_CONTENTS, _DEFAULTS):
                 yield from _format_title(group[0], group[0].finding)
                 yield from _wrap(group[0].advice) if show_passed else ()
             else:
@@ -108,7 +112,12 @@ def _choose_heading(check: Check) -> Message:
         return _ADVISED if check.id == ADVISED_VERSION_CHECK_ID else _GENERAL
     if check.risk.in_any_upgrade:
         return _GENERAL
-    by_scope = {RiskScope.COMMON: _COMMON, RiskScope.DEFAULT: _DEFAULTS, RiskScope.EXISTING: _EXISTING}
+    by_scope = {
+        RiskScope.COMMON: _COMMON,
+        RiskScope.CONTENTS: _CONTENTS,
+        RiskScope.DEFAULT: _DEFAULTS,
+        RiskScope.EXISTING: _EXISTING,
+    }
     return by_scope.get(check.risk.scope, _BY_TAG if check.risk.depends_on_tag else _ADDED)
 
 

@@ -49,6 +49,7 @@ class Rule:
     component: str = "docker"  # the program whose `versions` are affected: Docker, or one of `RUNTIMES`
     common: bool = False  # it matches nearly every stack
     changes_default: bool = False  # every upgrade into `versions` lists it, even if nothing matches
+    depends_on_contents: bool = False  # of an image; so it is listed like a changed default
     every_upgrade: bool = False  # it matters even if the current version is affected too
     fixed_in: Sequence[str] = ()  # the Docker versions that fix it, one for each affected range
 
@@ -147,6 +148,7 @@ def _parse_rule(table: Mapping[str, Any]) -> Rule:
         component=component,
         common=_parse_flag(table, "common"),
         changes_default=_parse_flag(table, "changes_default"),
+        depends_on_contents=_parse_flag(table, "depends_on_contents"),
         every_upgrade=_parse_flag(table, "every_upgrade"),
         fixed_in=_parse_fixed_in(table.get("fixed_in", [])),
         **texts,

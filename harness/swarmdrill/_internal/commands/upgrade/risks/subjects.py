@@ -8,7 +8,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.commands.upgrade.preflight.facts import Document, SwarmFacts, engine_version, lookup, subnets
+from swarmdrill._internal.commands.upgrade.preflight.facts import (
+    Document,
+    SwarmFacts,
+    constraints,
+    engine_version,
+    lookup,
+    subnets,
+)
 from swarmdrill._internal.commands.upgrade.risks.patterns import (
     FieldValue,
     as_text,
@@ -17,6 +24,7 @@ from swarmdrill._internal.commands.upgrade.risks.patterns import (
     split_image,
 )
 from swarmdrill._internal.host.tools import parse_version
+from swarmdrill._internal.request.stacks.constraints import LABEL_PREFIX, Constraint
 
 CONFIG_PREFIX = "config."
 COMMON_ATTRIBUTES = (
@@ -27,7 +35,7 @@ ATTRIBUTES = {
     "service": (
         *("image", "tag", "mode", "scaled_to_zero", "restart", "pinned", "publish_mode", "log_driver", "ulimits"),
         *("docker_socket", "api_too_old", "local_volume", "anonymous_volume", "writable_bind", "volume_type"),
-        *("registry", "network_count"),
+        *("registry", "network_count", "pinned_by_label"),
     ),
     "network": ("driver", "subnet", "encrypted", "config_from", "used"),
     "volume": (),
@@ -36,7 +44,7 @@ ATTRIBUTES = {
 }
 BOOLEAN_ATTRIBUTES = (
     *("multi_node", "scaled_to_zero", "pinned", "docker_socket", "api_too_old", "local_volume", "writable_bind"),
-    *("anonymous_volume", "encrypted", "config_from", "used"),
+    *("anonymous_volume", "encrypted", "config_from", "used", "pinned_by_label"),
 )
 ATTRIBUTE_CHOICES = {
     "mode": ("replicated", "global", "replicated-job", "global-job"),
@@ -130,9 +138,17 @@ def _service_subject(service: Document, facts: SwarmFacts, min_api: str) -> Subj
     container = lookup(spec, "TaskTemplate.ContainerSpec") or {}
     networks = [_attached_network(each, facts) for each in _network_ids(spec)]
     attributes = {**_service_attributes(spec, min_api), "pinned": facts.is_pinned(service)}
+    attributes["pinned_by_label"] = not facts.nodes and _is_single_task_on_label(service)
     _, _, digest = split_image(container.get("Image") or "")
     documents = {"spec": spec, "container": container, "network": networks}
     return Subject("service", spec["Name"], attributes, digest, documents, services=[spec["Name"]])
+
+
+def _is_single_task_on_label(service: Document) -> bool:
+    """Whether it has one replica that needs a node label, which is the usual way to keep a database on its node."""
+    parsed = map(Constraint.parse, constraints(service))
+    needs_label = any(each.operator == "==" and each.key.startswith(LABEL_PREFIX) for each in parsed)
+    return needs_label and lookup(service, "Spec.Mode.Replicated.Replicas") == 1
 
 
 def _mount_sources(spec: Document) -> list[str]:

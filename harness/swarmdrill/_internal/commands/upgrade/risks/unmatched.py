@@ -1,4 +1,4 @@
-"""List the defaults that an upgrade changes. They can affect what no rule sees, such as a program inside an image."""
+"""List the changed defaults and regressions that can affect what no rule sees, such as a program inside an image."""
 
 from collections.abc import Iterator, Sequence
 
@@ -9,21 +9,23 @@ from swarmdrill._internal.commands.upgrade.risks.rules import Rule, RuleSet
 from swarmdrill._internal.host.tools import parse_version
 
 
-def list_changed_defaults(
+def list_unmatched_risks(
     rule_set: RuleSet, current_versions: Sequence[str], target: str, checks: Sequence[Check]
 ) -> Iterator[Check]:
     """Yield those that are not among `checks`. If the current versions are unknown, any default may be new."""
     reported = {check.id for check in checks}
     current = [version for version in current_versions if version]
     for rule in rule_set.rules.values():
-        if not rule.changes_default or not rule.when or rule.id in reported:
+        if not rule.when or rule.id in reported:
             continue
-        if _is_crossed(rule_set, rule, current, target):
+        if rule.changes_default and _is_crossed(rule_set, rule, current, target):
             undetermined = () if current else (CURRENT_VERSION_UNKNOWN,)
             risk = RiskMatch(rule.kind, (), rule.symptom, undetermined, RiskScope.DEFAULT)
-            yield Check(
-                rule.id, CheckResult.WARNING, quoted(rule.symptom), format_advice(rule), f"Docker {target}", risk
-            )
+        elif rule.depends_on_contents and rule_set.is_affected(rule, target) is not False:
+            risk = RiskMatch(rule.kind, (), rule.symptom, scope=RiskScope.CONTENTS)
+        else:
+            continue
+        yield Check(rule.id, CheckResult.WARNING, quoted(rule.symptom), format_advice(rule), f"Docker {target}", risk)
 
 
 def _is_crossed(rule_set: RuleSet, rule: Rule, current: Sequence[str], target: str) -> bool:
