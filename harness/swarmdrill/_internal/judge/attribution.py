@@ -19,6 +19,7 @@ MIN_FREE_MB = 50  # with less free space, a machine's disk counts as full
 TIMEOUT_CAUSES = frozenset(
     {Cause.NO_LEADER, Cause.NODES_LOST, Cause.MANAGERS_DISAGREE, Cause.SWARM_UNUSABLE}  # the swarm itself
     | {Cause.DISCOVERY_SPLIT, Cause.NETWORK_BROKEN, Cause.NOT_SERVING, Cause.SERVICE_DEGRADED}  # its workload
+    | {Cause.CONTAINER_DOWN}  # Docker gives up on one whose attachment to an overlay takes too long
     | {Cause.STEP_TIMED_OUT, Cause.CHANGED_THE_SWARM}  # the procedure's steps
 )
 # These always count against the procedure: no machine failure can put the wrong files in place.

@@ -19,6 +19,7 @@ from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.network_paths import compare_paths
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, Baseline, Member, Observation
 from swarmdrill._internal.judge.old_entries import is_harmless, list_old_entries, without_old_entries
+from swarmdrill._internal.judge.plain_containers import check_plain_containers
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import LOAD_BALANCING, NotChecked
 from swarmdrill._internal.judge.services import SETTLE_SECONDS, compare_service
@@ -346,6 +347,7 @@ WORKLOAD_CHECKS = (
     check_nodes,
     check_services,
     check_containers,
+    check_plain_containers,
     check_probes,
     check_discovery,
     check_traffic,
@@ -364,6 +366,7 @@ CHECKS_BY_ID: dict[str, Check] = {
     "check_nodes": check_nodes,
     "check_services": check_services,
     "check_containers": check_containers,
+    "check_plain_containers": check_plain_containers,
     "check_probes": check_probes,
     "check_discovery": check_discovery,
     "check_traffic": check_traffic,

@@ -10,7 +10,8 @@ from swarmdrill._internal.judge.reasons import Cause
 # The other findings about data leave it in place: it is out of the application's reach, or has something added.
 DATA_LOSSES = DATA_CAUSES - {Cause.DATABASE_UNUSABLE, Cause.DATA_WRONG_OWNER, Cause.DATA_WRONG_NODE, Cause.OBJECTS_LEFT}
 _NO_ANSWER = {Cause.NOT_SERVING, Cause.CHANGE_FAILED, Cause.TARGET_MISSED}
-_SERVICE_DOWN = {*_NO_ANSWER, Cause.SERVICE_DEGRADED, Cause.QUERY_MISMATCH, Cause.DATABASE_UNUSABLE}
+_NOT_RUNNING = {Cause.SERVICE_DEGRADED, Cause.CONTAINER_DOWN}
+_SERVICE_DOWN = {*_NO_ANSWER, *_NOT_RUNNING, Cause.QUERY_MISMATCH, Cause.DATABASE_UNUSABLE}
 _NODE_DOWN = {*_SERVICE_DOWN, Cause.DISCOVERY_SPLIT, Cause.NETWORK_BROKEN, Cause.SWARM_UNUSABLE, Cause.DATA_WRONG_NODE}
 _OBJECTS = {Cause.OBJECTS_LOST, Cause.OBJECTS_CHANGED, Cause.OBJECTS_EXTRA}
 _SWARM_DAMAGED = {*_NODE_DOWN, *_OBJECTS, Cause.NODES_LOST, Cause.UNMANAGED_CONTAINER}
@@ -40,7 +41,7 @@ _CONSEQUENCES: dict[str, set[Cause]] = {
     Cause.NETWORK_BROKEN: _SERVICE_DOWN,
     **dict.fromkeys(DATA_CAUSES, _SERVICE_DOWN | DATA_CAUSES),
     Cause.QUERY_MISMATCH: set(),
-    Cause.SERVICE_DEGRADED: _NO_ANSWER,
+    **dict.fromkeys(_NOT_RUNNING, _NO_ANSWER),
     Cause.NOT_SERVING: _NO_ANSWER,
 }
 

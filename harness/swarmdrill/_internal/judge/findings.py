@@ -9,6 +9,7 @@ from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.objects import find_backup_side_effects
 from swarmdrill._internal.judge.partial_losses import find_partial_losses
+from swarmdrill._internal.judge.plain_containers import find_container_warnings
 from swarmdrill._internal.judge.policy import Policy
 from swarmdrill._internal.judge.provenance import downgrade_disproved_findings
 from swarmdrill._internal.judge.reasons import Cause, Reason, Severity
@@ -18,12 +19,14 @@ from swarmdrill._internal.judge.recording import Checkpoint, Recording
 def list_findings(recording: Recording, policy: Policy) -> list[Reason]:
     """Return every failure and warning of a finished drill."""
     checkpoints = recording.checkpoints
+    observations = [checkpoint.observation for checkpoint in checkpoints]
     return [
         *downgrade_disproved_findings(list_findings_so_far(recording), checkpoints),
         *find_unlisted_damage(checkpoints),
         *find_unproven_data(checkpoints),
         *find_data_warnings(checkpoints),
         *find_partial_losses(checkpoints, policy.accepted_losses),
+        *(find_container_warnings(checkpoints[0].baseline, observations) if checkpoints else ()),
     ]
 
 

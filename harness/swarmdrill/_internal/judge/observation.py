@@ -6,6 +6,7 @@ from typing import Literal
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import Text
+from swarmdrill._internal.judge.container_model import PlainContainer
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState
 from swarmdrill._internal.judge.expectation_model import Expectations
 from swarmdrill._internal.judge.failing_tasks import FailingTask
@@ -160,6 +161,8 @@ class Observation:
     # For each manager whose machine lacks that address: the nodes that cannot connect to it.
     cut_off: Mapping[str, tuple[str, ...]] = field(default_factory=dict, kw_only=True)
     accepted: tuple[IgnoredField, ...] = field(default=(), kw_only=True)  # the fields of named objects that may change
+    # The plain containers that ran in the baseline, except on machines that could not be read.
+    containers: tuple[PlainContainer, ...] | None = field(default=(), kw_only=True)
 
     def accepts(self, subject: str, path: str) -> bool:
         """Whether the field at `path` of an object such as `node/worker1` may change."""

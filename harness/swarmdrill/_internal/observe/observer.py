@@ -47,6 +47,7 @@ from swarmdrill._internal.observe import raft_logs
 from swarmdrill._internal.observe.addresses import find_cut_off_nodes, read_advertised_addresses
 from swarmdrill._internal.observe.engine_state import swarm_state
 from swarmdrill._internal.observe.ignored_fields import SERVICE_HISTORY_FIELDS
+from swarmdrill._internal.observe.plain_containers import ContainerReader
 from swarmdrill._internal.observe.processes import RoleProcess, read_processes, select_unfinished
 from swarmdrill._internal.observe.state import read_cluster_state
 from swarmdrill._internal.observe.tasks import Container, TaskReader, hash_mounted_files
@@ -218,6 +219,7 @@ class Observer:
     tests_network: bool = field(default=True, kw_only=True)  # test service discovery and traffic
     # Those of the healthy swarm. Without them, `find_unfinished_work` finds nothing.
     usual_processes: frozenset[RoleProcess] = field(default=frozenset(), kw_only=True)
+    container_reader: ContainerReader = field(default_factory=ContainerReader, kw_only=True)
     _created_at: float = field(default_factory=time.time)  # serves as the end of the action under test
     # The latest readings of `observe_basics`, which `add_details` reuses.
     _machines: Mapping[str, _MachineStatus] = field(default_factory=dict)
@@ -241,6 +243,8 @@ class Observer:
                 node_ids = {each.name: observation.hosts[each.name].node_id for each in machines}
                 unmanaged = self.task_reader.unmanaged_containers(node_ids, self._tasks)  # those without a live task
                 observation = replace(observation, unmanaged=unmanaged)
+            read_containers = partial(self.container_reader.read, self._responsive_machines(observation))
+            observation = replace(observation, containers=self._read_section("containers", read_containers))
             if observation.leader and not self.read_only:
                 observation = self._test_scheduling(observation)
             probes = self._read_section("probes", self.read_probes)

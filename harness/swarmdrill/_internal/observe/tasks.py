@@ -19,8 +19,8 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, Machine
 from swarmdrill._internal.observe.task_diagnosis import OutputFilter, diagnose
 
-_ALL_CONTAINERS = replace(CONTAINERS.full_documents, resource="/containers/json?all=1")
-_TASK_ID_LABEL, _SERVICE_LABEL = "com.docker.swarm.task.id", "com.docker.swarm.service.name"
+ALL_CONTAINERS = replace(CONTAINERS.full_documents, resource="/containers/json?all=1")
+TASK_ID_LABEL, _SERVICE_LABEL = "com.docker.swarm.task.id", "com.docker.swarm.service.name"
 _ENDED_STATES = ("complete", "shutdown", "failed", "rejected", "orphaned", "remove")
 _DEFAULT_GRACE_SECONDS = 10
 _HEALTH_READ_SECONDS = 10  # how often a running task that is not healthy is diagnosed
@@ -83,18 +83,18 @@ class TaskReader:
     def read_running_containers(self, machine: Machine, clock_offset: float) -> list[Container]:
         """Record the machine's task containers; return the running, healthy ones. Raises DaemonError or LabBroken."""
         why = message("list the node's task containers")
-        all_containers = machine.engine.listed(_ALL_CONTAINERS, why=why).documents()  # a GET on the Engine API
-        task_containers = [each for each in all_containers if _TASK_ID_LABEL in (each["Labels"] or {})]
+        all_containers = machine.engine.listed(ALL_CONTAINERS, why=why).documents()  # a GET on the Engine API
+        task_containers = [each for each in all_containers if TASK_ID_LABEL in (each["Labels"] or {})]
         for each in task_containers:
             self._diagnose_live_container(machine, each)
         containers = [each for each in task_containers if each["State"] in ("running", "exited")]
         running_labels = (each["Labels"] for each in containers if each["State"] == "running")
-        self._running_tasks[machine.name] = {each[_TASK_ID_LABEL]: each[_SERVICE_LABEL] for each in running_labels}
+        self._running_tasks[machine.name] = {each[TASK_ID_LABEL]: each[_SERVICE_LABEL] for each in running_labels}
         self._inspect_new_containers(machine, containers, clock_offset)
         healthy = []
         for each in containers:
             if _is_not_healthy(each):
-                self._unhealthy.add(each["Labels"][_TASK_ID_LABEL])
+                self._unhealthy.add(each["Labels"][TASK_ID_LABEL])
             elif each["State"] == "running" and (each["Id"], "running") in self._inspected_containers:
                 healthy.append(self._inspected_containers[each["Id"], "running"])
         self._last_healthy_at.update({each.task_id: time.time() for each in healthy})
@@ -112,7 +112,7 @@ class TaskReader:
                 yield each.service, each.task_id, each.finished_at or self._last_healthy_at[each.task_id]
 
     def _diagnose_live_container(self, machine: Machine, listed: Document) -> None:
-        task_id, now = listed["Labels"][_TASK_ID_LABEL], time.monotonic()
+        task_id, now = listed["Labels"][TASK_ID_LABEL], time.monotonic()
         if listed["State"] == "paused":
             self._diagnoses[task_id] = FailingTask(machine.name, TaskState.PAUSED)
             return
@@ -121,7 +121,7 @@ class TaskReader:
             self._diagnoses.pop(task_id, None)
         elif listed["State"] == "running" and now - self._diagnosed_at.setdefault(task_id, now) >= _HEALTH_READ_SECONDS:
             self._diagnosed_at[task_id] = now
-            for document in _inspect(machine, listed["Id"]):
+            for document in inspect_container(machine, listed["Id"]):
                 self._diagnoses[task_id] = diagnose(machine, document, self.output_filter)
 
     def _is_paused(self, task_id: str) -> bool:
@@ -132,7 +132,7 @@ class TaskReader:
         """Inspect the containers that are new or have changed state, so each once running and once after its exit."""
         new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
         for id_ in new_ids:
-            for document in _inspect(machine, id_):
+            for document in inspect_container(machine, id_):
                 container = _parse_container(machine, document, clock_offset)
                 self._inspected_containers[document["Id"], document["State"]["Status"]] = container
                 has_error_status = container.exit_reason == "other" and document["State"]["ExitCode"] != 0
@@ -257,7 +257,7 @@ def _is_not_healthy(listed: Document) -> bool:
     return bool(re.search("unhealthy|health: starting", listed["Status"]))
 
 
-def _inspect(machine: Machine, container_id: str) -> Sequence[Document]:
+def inspect_container(machine: Machine, container_id: str) -> Sequence[Document]:
     """Return a container's document, or none if it has been removed meanwhile."""
     endpoint = ListEndpoint(f"container inspect {container_id}", f"/containers/{container_id}/json", {})
     reply = machine.engine.listed(endpoint, why=message("list the node's task containers"))
@@ -286,7 +286,7 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     container = Container(
         machine=machine.name,
         service=config["Labels"][_SERVICE_LABEL],
-        task_id=config["Labels"][_TASK_ID_LABEL],
+        task_id=config["Labels"][TASK_ID_LABEL],
         slot=slot if slot.isdigit() else machine.name,
         pid=state["Pid"],
         addresses={each["NetworkID"]: each["IPAddress"] for each in networks if each["IPAddress"]},

@@ -24,6 +24,7 @@ from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.probes import ProbeService
+from swarmdrill._internal.observe.plain_containers import ContainerReader
 from swarmdrill._internal.observe.processes import RoleProcess
 from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline.backup_transfer import TakenBackup
@@ -109,6 +110,7 @@ class DrillContext:
     task_reader: TaskReader = field(default_factory=TaskReader)
     interval_shortener: IntervalShortener = field(default_factory=IntervalShortener)
     traffic: Traffic = field(default_factory=Traffic, kw_only=True)
+    container_reader: ContainerReader = field(default_factory=ContainerReader, kw_only=True)
 
     @classmethod
     def create(

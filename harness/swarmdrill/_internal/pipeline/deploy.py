@@ -140,7 +140,8 @@ def _record_deployment(deployment: Deployment, observer: Observer, ageing: Abstr
         text = message("the stack does not serve requests even before the backup: {why}", why=summary)
         raise error_class(text) from None
     observer.read_probes = deployment.read_probes  # `deployment` is now the calibrated copy
-    baseline = _record_baseline_after_late_starts(observer)
+    containers = context.container_reader.record_baseline(context.cluster)
+    baseline = replace(_record_baseline_after_late_starts(observer), containers=containers)
     usual_processes = frozenset(observer.list_processes(baseline))
     context.traffic.start(context.declared, context.roles)
     context.data_tracker.start(context.cluster, baseline)

@@ -78,6 +78,7 @@ def create_observer(deployment: Deployment, since: float) -> Observer:
         read_data=context.data_tracker.create_reader(context.cluster),
         shortener=context.interval_shortener,
         usual_processes=deployment.usual_processes,
+        container_reader=context.container_reader,
     )
 
 

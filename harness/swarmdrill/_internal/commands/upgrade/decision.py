@@ -39,6 +39,7 @@ from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_warnings import find_data_warnings, find_failed_traffic
 from swarmdrill._internal.judge.partial_losses import find_partial_losses
+from swarmdrill._internal.judge.plain_containers import find_container_warnings
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
 from swarmdrill._internal.judge.weighing import weigh
 from swarmdrill._internal.judge.wording import collect_advice
@@ -292,7 +293,11 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         procedure=metadata.procedure,
         hosts=dict(metadata.hosts),
         stopped_step=results.stop.step_title if results.stop else "",
-        warnings=[*_find_moves_from_data(results), *dict.fromkeys(_find_rollback_warnings(results, decision.verdict))],
+        warnings=[
+            *_find_moves_from_data(results),
+            *_find_stopped_containers(results),
+            *dict.fromkeys(_find_rollback_warnings(results, decision.verdict)),
+        ],
     )
 
 
@@ -309,6 +314,11 @@ def _find_moves_from_data(results: UpgradeResults) -> Iterator[Message]:
     left_data, stop = results.notes.left_data, results.stop
     if not (stop and stop.cause is StopCause.LEFT_DATA):
         yield from left_data.failures.values()
+
+
+def _find_stopped_containers(results: UpgradeResults) -> Iterator[Message]:
+    if checkpoint := results.comparison.checkpoint:
+        yield from (warning.text for warning in find_container_warnings(checkpoint.baseline, [checkpoint.observation]))
 
 
 def _find_rollback_warnings(results: UpgradeResults, verdict: Decision) -> Iterator[Message]:

@@ -189,6 +189,7 @@ class Interrupter:
         remove = partial(membership.remove, machine.hostname, through=manager, force=True)
         cluster.wait(what, partial(conditions.poll_reply, remove, lambda reply: reply.succeeded), seconds=READY_SECONDS)
         machine.wipe_engine()
+        self.installer.context.container_reader.excuse_machines([machine.name])
         if self.installer.image_tracker:
             self.installer.image_tracker.note_replacement(machine)
         membership.join_with_token(machine, membership.read_join_tokens(manager).manager, manager).or_raise()

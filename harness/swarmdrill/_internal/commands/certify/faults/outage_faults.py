@@ -186,6 +186,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     node.run("; ".join(f"iptables -w {each}" for each in undo), why=message("bring the node back"), check=False)
     operator.start_engines([node])
     operator.restart_stopped_services(services)  # those that Swarm may not restart by itself
+    operator.start_containers([node])
 
 
 @contextmanager

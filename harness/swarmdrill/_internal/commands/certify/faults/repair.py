@@ -1,5 +1,6 @@
 """Repair the swarm between two fault tests as an operator would, so that the next is not blamed for old damage."""
 
+from collections import defaultdict
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 
@@ -40,6 +41,15 @@ class Operator:
         """Start Docker everywhere. An engine may keep crashing on the state that the procedure has left."""
         with suppress(CommandFailed):
             self.start_engines(self._context.cluster.machines)
+
+    def start_containers(self, machines: Sequence[Machine]) -> None:
+        """Start the plain containers that ran in the baseline. The next check reports one that does not start."""
+        names_by_machine = defaultdict[str, list[str]](list)
+        for container in self._deployment.baseline.containers or ():
+            names_by_machine[container.machine].append(container.name)
+        for machine in machines:
+            if names := names_by_machine[machine.name]:
+                machine.engine.docker("start", *names, why=message("repair the swarm"))
 
     def restart_stopped_services(self, services: Collection[str]) -> None:
         """Restart those `services` whose restart policy may leave them down. Do nothing if there is no leader."""
@@ -85,6 +95,7 @@ class Operator:
             observed = observation.services or {}
             fully_running = {name for name, each in observed.items() if 0 < each.wanted <= len(each.running)}
             self.restart_stopped_services(set(baseline.services or {}) - fully_running)
+            self.start_containers(cluster.machines)
 
 
 def _unpause_containers(machine: Machine) -> None:

@@ -39,6 +39,7 @@ from swarmdrill._internal.pipeline.backup_transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment, DrillRequest, Journal
 from swarmdrill._internal.pipeline.control.lab_copy import take_lab_copy
 from swarmdrill._internal.pipeline.control.request import ControlRequest, with_control
+from swarmdrill._internal.pipeline.disaster_stage import excuse_lost_containers
 from swarmdrill._internal.pipeline.disasters import DisasterTarget, cause_disaster
 from swarmdrill._internal.pipeline.late_files import add_restarts, watching_restore_reads
 from swarmdrill._internal.pipeline.recovery import wait_until_healthy
@@ -207,6 +208,7 @@ class RestoreRunner:
             self.lost_machines.update(roles.lost_names)
         # Machines that were renamed by an earlier disaster keep their new names.
         context.assign_roles(replace(roles, predecessors=earlier_renames or roles.predecessors))
+        excuse_lost_containers(context, self._disaster)
         return damaged_tracker
 
     def _build_expectations(self, generations: _Generations, damaged_tracker: DataTracker) -> _Expectations:

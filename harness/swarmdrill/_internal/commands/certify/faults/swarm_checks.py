@@ -10,6 +10,7 @@ from swarmdrill._internal.judge import checks
 from swarmdrill._internal.judge.attribution import find_culprit, is_timeout
 from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.faults.observation import StepResults
+from swarmdrill._internal.judge.plain_containers import check_plain_containers
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.observe.observer import Observer
@@ -25,6 +26,7 @@ _RUNNING_CHECKS = (
     checks.check_nodes,
     checks.check_services,
     checks.check_containers,
+    check_plain_containers,
     checks.check_probes,
     check_data,
 )

@@ -67,12 +67,14 @@ class SavedDisaster:
             self._operator.start_engines(cluster.machines)
             context.refresh_roles()
             cluster.on_each(self._reset_containers, cluster.machines)
+            context.container_reader.excuse_removed(cluster.machines)  # the attempt's own are gone now
             if self._is_data_wiped:  # before the tasks restart, because they could load what the attempt has left
                 self._rewind(context)
                 with suppress(ConditionNotMet):  # the failed restore may keep a service from starting
                     wait_for_reactions(cluster, caused.deployment.baseline)
         if lab_copy := context.data_tracker.lab_copy:  # the rewound data has none of the work since it was saved
             lab_copy.taken_at = time.time() - self._age_of_lab_copy
+        self._operator.start_containers(cluster.machines)
         repeat_disaster(caused)
         if not self._is_data_wiped:  # only now do no tasks write to the volumes
             self._rewind(context)
