@@ -61,6 +61,7 @@ def test_container_with_a_lasting_policy_must_run_again(healthy, policy, change,
     [
         pytest.param({}, {"seconds": 25, "crashed_after": 13}, id="it has outlived its crash"),
         pytest.param({}, {"state": REMOVED, "excused": True}, id="the lab destroyed it"),
+        pytest.param({}, {"state": "exited", "excused": True}, id="the lab stopped it"),
         pytest.param({"state": "restarting"}, {"state": "restarting"}, id="it never worked"),
         pytest.param({"seconds": 2, "restart_policy": "no"}, {"state": REMOVED}, id="a helper"),
         pytest.param({"restart_policy": "no"}, {"state": REMOVED, "excused": True}, id="lost with its node"),

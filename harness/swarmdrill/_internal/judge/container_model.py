@@ -19,7 +19,7 @@ class PlainContainer:
     crashed_after: float = 0.0  # how long its previous run lasted, if that failed and Docker restarted it
     exit_code: int = 0
     error: Text = ""  # why Docker could not start it
-    excused: bool = False  # the lab has removed it, or has destroyed or replaced its machine
+    excused: bool = False  # the lab has stopped or removed it, or has destroyed or replaced its machine
 
     @property
     def must_run(self) -> bool:

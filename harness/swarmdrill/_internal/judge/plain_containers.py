@@ -35,11 +35,13 @@ def check_plain_containers(baseline: Baseline, now: Observation) -> Iterator[Rea
         elif new is None:
             if not host or host.running is not False:  # `check_engines` reports a stopped engine
                 yield now.report_unread(what, "containers")
-        elif is_stable(new, baseline.stable_seconds):
-            continue
         elif new.excused:
-            yield NotChecked(what, message("The lab destroyed it or its node"))
-        else:
+            if new.state == REMOVED:
+                yield NotChecked(what, message("The lab destroyed it or its node"))
+            elif new.state != "running":
+                why = message("It was not running after the lab restarted Docker: {why}", why=_describe_state(new))
+                yield NotChecked(what, why)
+        elif not is_stable(new, baseline.stable_seconds):
             yield _report_failure(new, now)
 
 

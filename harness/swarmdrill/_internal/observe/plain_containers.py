@@ -65,7 +65,7 @@ class ContainerReader:
         return tuple(containers)
 
     def excuse_machines(self, names: Iterable[str]) -> None:
-        """Note that the lab has destroyed or replaced these machines."""
+        """Note that the lab has destroyed or replaced these machines, or stops their Docker by itself."""
         lost = set(names)
         self._excused.update((old.machine, old.name) for old in self._followed if old.machine in lost)
 
@@ -75,6 +75,13 @@ class ContainerReader:
             with trace.hiding_command_output(), suppress(DaemonError):  # a stopped engine has removed nothing
                 removed = (container for container in self.read([machine]) if container.state == REMOVED)
                 self._excused.update([(container.machine, container.name) for container in removed])
+
+    def withdraw_excuses(self, machines: Sequence[Machine]) -> None:
+        """Require the excused containers again that run on these machines now."""
+        for machine in self._select_hosts(machines):
+            with trace.hiding_command_output(), suppress(DaemonError):  # a stopped engine runs nothing
+                running = (container for container in _read_containers(machine) if container.state == "running")
+                self._excused -= {(container.machine, container.name) for container in running}
 
     def _select_hosts(self, machines: Sequence[Machine]) -> list[Machine]:
         names = {container.machine for container in self._followed}
