@@ -30,7 +30,7 @@ cd /srv/backup
 test "$(stat -c '%Y %u %a %h' nights/count-2)" = '{LAST_NIGHT} {os.getuid()} 444 2'
 chown -R 99:99 .
 cp --preserve=timestamps latest {ORDERS}/count
-echo changed >> nights/count-1
+echo changed > nights/count-1
 echo from-node > new
 mv nights/old nights/renamed
 rm -r nights/renamed {ARCHIVE}/first
@@ -38,10 +38,10 @@ ssh backups 'set -ex; cd /srv/repository; mountpoint .; test "$(cat data/pack)" 
 """
 # The container was running before the backup arrived.
 IN_TASK = """set -ex
-test "$(cat /whole/new /parent/backup/new /archive/second | xargs)" = 'from-node from-node 2'
-grep changed /part/count-1
+test "$(cat /whole/new) $(cat /parent/backup/new) $(cat /archive/second)" = 'from-node from-node 2'
+test "$(cat /part/count-1)" = changed
 test ! -e /archive/first
-if touch /part/x || touch /parent/backup/x; then exit 1; fi
+if (: > /part/x) || (: > /parent/backup/x); then exit 1; fi
 rm -r /whole/* /archive/*
 """
 DRILL = {

@@ -11,7 +11,7 @@ import pytest
 from fakes.logs.backup_builder import CLUSTER, UNLOCK_KEY, UPDATED, BackupBuilder, encode_member
 from fakes.logs.dated_backups import HOUR, LATEST, TODAY, enter_directory, save, tar
 from fakes.logs.log_builder import encode_message
-from swarmdrill._internal.backup.inspector import archives
+from swarmdrill._internal.backup.inspector import archives, formats
 from swarmdrill._internal.backup.layout import WAL
 
 
@@ -141,3 +141,13 @@ def test_answer_of_inspect_agrees_with_exit_code_1(run, monkeypatch, reason):
     assert output.startswith("! b/swarm.tar\n")
     assert "nothing prevents" not in output
     assert "\n✗ " in output
+
+
+def test_state_is_found_after_many_uploads_which_are_not_all_examined(run, monkeypatch):
+    examined = []
+    monkeypatch.setattr(formats, "unknown_format_error", lambda name, _: examined.append(name))
+    uploads = {f"uploads/{number}.jpg": b"photo" for number in range(1500)}
+    save("b/all.tar", tar(uploads | {"state.bak": tar(state(3), 3)}, 3), 3)
+    status, output = run(LATEST)
+    assert status == 0, output
+    assert 0 < len(examined) < len(uploads)

@@ -46,8 +46,8 @@ def compare_with_earlier(
     is_barely_rebuilt = is_of_other_swarm(newest, previous) and len(services) < len(earlier_services) / 2
     if not services or is_barely_rebuilt:
         text = message(
-            "{backup} has {count} services, but {earlier} had {earlier_count}. Keep that backup. "
-            "If this is intended, the next backup passes.",
+            "The number of services fell from {earlier_count} in {earlier} to {count} in {backup}. "
+            "Keep the earlier backup. If this is intended, the next backup passes.",
             backup=newest.name,
             count=len(services),
             earlier=previous.name,

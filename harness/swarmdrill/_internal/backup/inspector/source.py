@@ -51,6 +51,8 @@ _IGNORED_FOLDERS = {"lost+found", "rdiff-backup-data"}
 # The errors that come from this host's access to a file, and say nothing about its contents.
 _ACCESS_ERRORS = {errno.EACCES, errno.EPERM, errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.ETIMEDOUT, errno.EMFILE}
 _SAMPLE_BYTES = 4096  # enough to identify a file's format
+# Beyond this many files, an archive holds uploads or the like. Only those that are archives are then examined.
+_MAX_SAMPLED_FILES = 1000
 _MAX_KEPT_PATH_LENGTH = 256  # bounds the memory for an archive's list of files
 
 # A `ScanResult` is a state directory (`StateFiles`), an error (`UnreadableBackup`) or a note (`SkippedFile`).
@@ -482,8 +484,10 @@ class _MemberReader:
                 self.inner_results[member.path] = results
         elif _SKIPPED_FOLDERS.isdisjoint(path.parts):
             with suppress(formats.UnsupportedFormat):  # an encrypted member of a zip archive
-                results = _read_archive(inner, member.open(), member.modified_at, self.budget, expect_archive=False)
-                self.inner_results[member.path] = results
+                stream = member.open()
+                if len(self.inner_results) < _MAX_SAMPLED_FILES or archives.looks_like_archive(path, stream):
+                    results = _read_archive(inner, stream, member.modified_at, self.budget, expect_archive=False)
+                    self.inner_results[member.path] = results
 
 
 def _read_archive(
