@@ -123,3 +123,16 @@ def test_stacks_with_the_same_file_name_repeat_no_line(run):
     stacks = [{"name": "first", "file": "compose.yaml"}, {"name": "second", "file": "second/compose.yaml"}]
     Path("drill.yaml").write_text(json.dumps({"version": 2, "variables": DRILL["variables"], "stacks": stacks}))
     assert run("upgrade --current=26.1.5 --to=28.5.2 --drill=drill.yaml").count("nodes and running updates") == 1
+
+
+def test_stacks_with_the_same_file_name_are_told_apart(run):
+    for name in ("a", "b"):
+        Path(name).mkdir()
+        Path(name, "stack.yml").write_text(
+            "services: {web: {image: nginx, volumes: ['data:/data']}}\nvolumes: {data: }"
+        )
+    stacks = [{"name": name, "file": f"{name}/stack.yml"} for name in ("a", "b")]
+    Path("drill.yaml").write_text(json.dumps({"version": 2, "stacks": stacks}))
+    output = run("upgrade --to=28.5.2 --current=26.1.5 --drill=drill.yaml")
+    assert "a_web, b_web (local-volume-unpinned" in output
+    assert output.count("(iptables-raw-table") == 1
