@@ -71,6 +71,7 @@ PHASES = (
     "upgrade.steps",
     "upgrade.before",
     "upgrade.after",
+    "upgrade.rollback",
 )
 
 

@@ -18,4 +18,5 @@ def code(text: str) -> str:
     """Return the text as a code span, whatever backticks it contains."""
     longest_backtick_run = max(map(len, re.findall("`+", text)), default=0)
     fence = "`" * (longest_backtick_run + 1)
-    return f"{fence} {escape_unprintable(' '.join(text.splitlines()))} {fence}"
+    fields = " ".join(text.splitlines()).split("\t")  # a tab is kept, so that a copied command is the same
+    return f"{fence} {'\t'.join(map(escape_unprintable, fields))} {fence}"

@@ -367,6 +367,9 @@ class UpgradeSection(_Section):
     """Reboot the node after the installation, instead of restarting Docker."""
     after: list[NodeStep] = []
     """Runs after that restart or reboot."""
+    rollback: list[UpgradeProcedureStep] = []
+    """Your whole rollback, including the installation. It runs after the upgrade, and is judged by the same rules and
+    limits. By default, the lab downgrades all nodes at once."""
     window: bool = False
     """The procedure runs in a maintenance window, so it may stop all managers, or remove and redeploy a stack."""
     max_outage: fields.Duration | None = None
@@ -383,6 +386,11 @@ class UpgradeSection(_Section):
     @property
     def has_procedure(self) -> bool:
         return bool(self.steps or self.before or self.reboot or self.after)
+
+    @property
+    def installs_packages(self) -> bool:
+        """Whether the operator's steps install Docker themselves."""
+        return bool(self.steps or self.rollback)
 
 
 class Probe(_Section):

@@ -52,7 +52,7 @@ def test_every_output_has_the_costs_and_warnings(tmp_path):
         Path(page.HTML_FILE).read_text().partition("</header>")[0],
         Path(page.MARKDOWN_FILE).read_text(),
     ):
-        assert "12 of 900 requests failed; longest outage on the probed ports: 0.4 s" in text
+        assert "longest outage on the probed ports: 0.4 s; 12 of 900 requests failed" in text
         assert "only one replica: db" in text
         assert "Plan for downtime." in text
         assert "a rollback after step 1 failed (downgrade only): refused" in text

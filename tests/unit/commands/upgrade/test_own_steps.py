@@ -49,7 +49,9 @@ class Rehearsal:
         self.packages, self.probes = Packages(project), HttpProbes(project.world)
         self.report, self.rebooted = {}, self.packages.rebooted
         project.handlers.reply("ss -Hltn .*", "LISTEN")
-        project.handlers.add(r'cd "\$\(data-root\)" && rm -rf (\S+) && cp -a (\S+) \1', self._copy_state)
+        project.handlers.add(
+            r'cd "\$\(data-root\)" && (?:test -d \S+ && )?rm -rf (\S+) && cp -a (\S+) \1', self._copy_state
+        )
         project.handlers.perform(r"sleep (\d+)", self._sleep)
 
     def _copy_state(self, command):
@@ -191,15 +193,21 @@ def test_worker_may_leave_and_join_again(rehearsal):
     assert rehearse_rejoin(rehearsal) == [0], rehearsal.report["reasons"]
     assert [each["works"] for each in rehearsal.report["way_back"]] == [True, True]
     assert "assumes that you join and label worker1 again" in rehearsal.ticket
+    restore = rehearsal.ticket.partition("If that is not enough")[2]
+    assert "worker1 had to leave the swarm and join it again" in restore
+    assert "Worked" not in restore
 
 
 @pytest.mark.parametrize("workers", [1])
-@pytest.mark.parametrize(
-    ("removes_old_entry", "expected"), [(True, "Spec.Labels"), (False, "worker1 is listed 2 times")]
-)
-def test_rejoin_that_loses_a_label_or_leaves_the_old_entry_is_a_no_go(rehearsal, removes_old_entry, expected):
-    assert rehearse_rejoin(rehearsal, restores_label=False, removes_old_entry=removes_old_entry)[0] == 1
-    assert expected in rehearsal.report["reasons"][0]
+def test_rejoin_that_loses_a_label_is_a_no_go(rehearsal):
+    assert rehearse_rejoin(rehearsal, restores_label=False)[0] == 1
+    assert "Spec.Labels" in rehearsal.report["reasons"][0]
+
+
+@pytest.mark.parametrize("workers", [1])
+def test_old_entry_of_a_worker_only_warns(rehearsal):
+    assert rehearse_rejoin(rehearsal, restores_label=False, removes_old_entry=False) == [0], rehearsal.report["reasons"]
+    assert "its old entry is left" in rehearsal.report["warnings"][0]
 
 
 @pytest.mark.parametrize(("key", "installations"), [("before", 0), ("after", 1)])
@@ -467,3 +475,67 @@ def test_service_that_the_steps_leave_scaled_down_is_not_blamed_on_a_known_risk(
     advice = " ".join(rehearsal.report["advice"].values())
     assert "Scale the service up again" in advice
     assert "known risk" not in advice
+
+
+def downgrade_node(name, pause=30):
+    return {"run": f"apt-get install docker.io={OLD}\n{RESTART}\nsleep {pause}", "on": name}
+
+
+def test_ticket_gives_the_commands_of_the_downgrade_and_releases_holds(rehearsal):
+    rehearsal.packages.held = ["docker.io", "linux-image-amd64"]
+    assert rehearsal.run(upgrade={"steps": [upgrade_node("manager1", pause=20)]}) == [0]
+    (downgrade,) = rehearsal.report["way_back"][0]["commands"]
+    lines = downgrade["run"].splitlines()
+    assert (lines[0], lines[-1]) == ("apt-mark unhold docker.io", "apt-mark hold docker.io")
+    assert f"docker.io={OLD}" in rehearsal.ticket.partition("## Rollback")[2]
+    assert 'cd "/var/lib/docker" && test -d swarm-backup && rm -rf swarm' in rehearsal.ticket
+
+
+@pytest.mark.parametrize("managers", [3])
+def test_own_rollback_takes_the_place_of_the_downgrade(rehearsal):
+    rollback = [downgrade_node(f"manager{number}") for number in (2, 3, 1)]
+    assert rehearsal.run(upgrade={"after": [WAIT], "rollback": rollback}) == [0], rehearsal.report["reasons"]
+    assert rehearsal.packages.history[3:] == [("manager2", OLD), ("manager3", OLD), ("manager1", OLD)]
+    own, restore = rehearsal.report["way_back"]
+    assert (own["is_own"], own["works"], own["commands"], restore["works"]) == (True, True, [], True)
+    assert rehearsal.ticket.partition("## Rollback")[2].count(f"apt-get install docker.io={OLD}") == 3
+    assert "your own rollback" not in rehearsal.ticket
+    steps, total = rehearsal.report["steps"], rehearsal.report["requests"]
+    assert [sum(step["requests"][key] for step in steps) for key in ("sent", "failed")] == [
+        total["sent"],
+        total["failed"],
+    ]
+
+
+@pytest.mark.parametrize(
+    ("managers", "rollback", "limits", "reason"),
+    [
+        (1, [FAIL], {}, "upgrade.rollback: `cat /missing`: exit status 1"),
+        (1, [{"run": f"apt-get install docker.io={OLD}"}], {}, f"runs Docker {NEW} instead of {OLD}"),
+        (1, [downgrade_node("manager1"), {"run": "docker node update --availability drain manager1"}], {}, "drain"),
+        (1, [downgrade_node("manager1"), REMOVE_STACK], {}, "app_web"),
+        (1, [{"run": f"{STOP}\nsleep 200"}, downgrade_node("manager1")], {"max_outage": "2m"}, "exceeds the limit"),
+        (3, [{"run": STOP}, {"run": "sleep 6", "on": "client"}, downgrade_node("managers", 0)], {}, "a majority"),
+    ],
+)
+def test_own_rollback_is_judged_like_the_upgrade(rehearsal, managers, rollback, limits, reason):
+    steps = [upgrade_node(f"manager{number + 1}", pause=30) for number in range(managers)]
+    assert rehearsal.run(upgrade={"steps": steps, "rollback": rollback} | limits) == [1, "own-rollback-failed"]
+    assert reason in rehearsal.report["reasons"][0]
+    assert [rollback["works"] for rollback in rehearsal.report["way_back"]] == [False]
+    assert "Worked" not in rehearsal.ticket
+
+
+def test_own_rollback_may_restore_the_managers_state(rehearsal):
+    restore = 'cd "$(data-root)" && rm -rf swarm && cp -a swarm-backup swarm'
+    rollback = [{"run": STOP}, {"run": restore}, downgrade_node("manager1")]
+    steps = [upgrade_node("manager1", pause=20)]
+    assert rehearsal.run(upgrade={"steps": steps, "rollback": rollback}) == [0], rehearsal.report["reasons"]
+
+
+@pytest.mark.parametrize("is_recent", [False, True])
+def test_interface_that_the_lab_removes_during_a_rollback_is_a_repair(rehearsal, is_recent):
+    rehearsal.project.handlers.add(r"tail .*/free-networks.output .*", lambda _: f"{time.time() * is_recent} vx-1\n")
+    assert rehearsal.run(upgrade={"after": [WAIT]}) == [0]
+    assert ("`ip link delete`: vx-1" in rehearsal.ticket) == is_recent
+    assert ("Worked" in rehearsal.ticket) != is_recent

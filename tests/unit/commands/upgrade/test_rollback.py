@@ -34,6 +34,8 @@ RESTORE_POINT: Any = SimpleNamespace(state=None)  # the state to recover; only s
 @pytest.fixture(autouse=True)
 def without_outages(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rollback, "describe_outages", lambda *_: ())
+    monkeypatch.setattr(rollback, "list_commands", lambda *_: ())
+    monkeypatch.setattr(rollback, "list_repairs", lambda *_: ())
 
 
 class Rollback(NamedTuple):
@@ -47,7 +49,7 @@ def fake_overload_guard(context: object = None) -> Any:
     It never blames the lab: `confirm_failures` returns the text of every problem. The tester also reaches the drill's
     `context` through the guard.
     """
-    deployment = SimpleNamespace(context=context or SimpleNamespace(journal=Journal()))
+    deployment = SimpleNamespace(context=context or SimpleNamespace(journal=Journal(), step_runner=Mock(runs=[])))
     return SimpleNamespace(
         deployment=deployment, confirm_failures=lambda problems, _: "; ".join(each.text for each in problems)
     )
@@ -69,7 +71,8 @@ def roll_back_from_backup(monkeypatch: pytest.MonkeyPatch, engine_version: str, 
     backup: Any = SimpleNamespace(started_at=10, ended_at=20)
     context = SimpleNamespace(
         monitor=monitor,
-        cluster=None,
+        cluster=cluster(),
+        container_reader=Mock(),
         data_tracker=Mock(),
         traffic=Mock(),
         repeat_traffic=Mock(),

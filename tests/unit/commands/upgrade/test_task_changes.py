@@ -72,3 +72,11 @@ def test_service_without_a_task_on_one_side_is_not_compared():
     comparison = compare({"a": [{}], "b": [{}], "down": [{}]}, {"a": [{"soft": 1024}], "b": [{"soft": 1024}]})
     assert [*describe_task_changes(comparison)] == ["Changed for all compared services: open files: 1048576 → 1024"]
     assert [*summarize_task_comparison(comparison)][-1].endswith("after the upgrade: down")
+
+
+@pytest.mark.parametrize(("ceiling", "shown"), [(20000, "the host's maximum"), (524288, "20000")])
+def test_limit_of_the_labs_host_is_not_shown_as_a_number(ceiling, shown):
+    node = {"node-limits": task_files(hard=ceiling)["limits"]}
+    before, after = ({"app_web": [parse_task(task_files(soft=soft, hard=20000) | node)]} for soft in (20000, 1024))
+    (change,) = describe_task_changes(compare_tasks(before, after))
+    assert change.endswith(f"open files: {shown} → 1024")

@@ -69,9 +69,9 @@ def test_short_form_names_the_hosts_in_order_and_each_command_once():
 
 def test_each_service_has_its_downtime():
     downtime = section(outcome_with(downtime=[*DOWNTIME, Downtime("app_queue", 9, 9, recovered=False)]), "Downtime")
-    assert "| app_db | 31 s in all; at most 20 s at a time |" in downtime
-    assert "| app_queue | 9 s, and still down at the end |" in downtime
-    assert "| app_web | 0 s |" in downtime
+    assert "| all tasks of app_db | 31 s in all; at most 20 s at a time |" in downtime
+    assert "| all tasks of app_queue | 9 s, and still down at the end |" in downtime
+    assert "| all tasks of app_web | 0 s |" in downtime
 
 
 def test_restore_has_its_commands_and_its_time_includes_the_downgrade():
@@ -138,7 +138,7 @@ def test_decision_of_an_earlier_release_has_a_ticket():
 @pytest.mark.parametrize("failed", [0, 40])
 def test_failed_requests_are_explained_beside_the_downtime(failed):
     measured = replace(step(), requests=Requests(sent=100, failed=failed))
-    downtime = section(outcome_with(steps=[measured], downtime=DOWNTIME), "Downtime")
+    downtime = section(outcome_with(steps=[measured], requests=measured.requests, downtime=DOWNTIME), "Downtime")
     assert ("nodes that are drained or down" in downtime) == bool(failed)
 
 
@@ -152,3 +152,43 @@ def test_stop_is_not_placed_at_a_step_that_the_operator_never_wrote():
     own = outcome_with(procedure=Procedure(steps=[DrillCommand("./upgrade.sh", "client")]), stopped_step="all to 28")
     assert "all to 28" not in section(own, "Procedure")
     assert "The rehearsal stopped at the failure above." in section(own, "Procedure")
+
+
+@pytest.mark.parametrize(("outage", "lead"), [(0.0, "would have seen no outage"), (70.0, "an outage of up to 70.0 s")])
+def test_ticket_leads_with_what_users_would_have_seen(outage, lead):
+    requests = Requests(3462, 763, {"http://{node}/": outage}, failed_behind_balancer=21)
+    outcome = outcome_with(requests=requests, downtime=DOWNTIME)
+    opening = render(outcome).split("\n\n")[1]
+    assert lead in opening
+    assert "21 of 3462" in opening
+    assert "app_db" in opening
+    assert "763 failed without one" in section(outcome, "Downtime")
+    assert ("on all nodes | at most 70.0 s at a time |" in section(outcome, "Downtime")) == bool(outage)
+    assert "would have seen" not in render(replace(outcome, has_added_server=True))
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ({"replacement_reason": "manager1 reported: E: Held packages"}, "alpha reported: E: Held packages"),
+        ({"repairs": ["manager1 was restarted"]}, "alpha was restarted"),
+    ],
+)
+def test_rollback_that_needed_the_labs_help_has_not_simply_worked(fields, expected):
+    outcome = outcome_with(way_back=[replace(ROLLBACKS[0], **fields)], hosts={"manager1": "alpha"})
+    assert expected in section(outcome, "Rollback")
+    assert "Worked" not in render(outcome)
+    assert "needed the lab's help" in answer.warning_rows(outcome)[0][1]
+    assert not answer.rollback_summary(outcome)
+
+
+def test_findings_name_production_hosts_and_keep_their_commands():
+    warning = "manager1 and manager10 ran `ssh manager1 a*b` in /srv/manager1, not on manager2."
+    ticket = render(outcome_with(warnings=[warning], hosts={"manager1": "manager2", "manager2": "db_1"}))
+    assert "manager2 and manager10 ran `ssh manager1 a*b` in /srv/manager1, not on db_1." in ticket
+
+
+def test_tab_in_a_command_is_kept():
+    command = "cut -d'\t' -f1"
+    ticket = render(outcome_with(procedure=Procedure(steps=[DrillCommand(command, "client")]), repeat=command))
+    assert ticket.count(command) == 2

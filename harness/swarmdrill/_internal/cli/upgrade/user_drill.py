@@ -57,6 +57,7 @@ def describe_procedure(drill: Drill, *, has_own_rollback: bool) -> Procedure:
         before=_describe_steps(drill.upgrade.before),
         reboot=drill.upgrade.reboot,
         after=_describe_steps(drill.upgrade.after),
+        rollback=_describe_steps(drill.upgrade.rollback),
         restore=_describe_steps(drill.restore if has_own_rollback else ()),
     )
 
@@ -92,8 +93,9 @@ def name_added_files(drill: LoadedDrill) -> set[str]:
 def require_usable_steps(declared: DeclaredData, settings: Settings) -> None:
     """Raise UsageProblem if a step under `upgrade` names a node or a service that the lab will not have."""
     drill = declared.drill
-    problems = [*find_unknown_step_nodes(drill, settings)] if drill.spec.upgrade.has_procedure else []
-    for key in ("steps", "before", "after"):
+    has_steps = drill.spec.upgrade.has_procedure or drill.spec.upgrade.rollback
+    problems = [*find_unknown_step_nodes(drill, settings)] if has_steps else []
+    for key in ("steps", "before", "after", "rollback"):
         for number, step in enumerate(getattr(drill.spec.upgrade, key)):
             if step.service is not None and len(declared.resolve_services(step.service)) != 1:
                 text = message(

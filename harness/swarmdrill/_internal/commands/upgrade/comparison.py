@@ -1,5 +1,6 @@
 """Compare an upgraded swarm with its baseline: objects, workload, task placement and node membership."""
 
+import math
 import time
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -48,16 +49,18 @@ def find_changes(
     conclusive_keys: Collection[str] = (),
     times: RecoveryTimes | None = None,
     same_ids: bool = True,
+    writes_until: float = math.inf,
 ) -> Iterator[Reason]:
     """Yield each way in which the swarm differs from `before`. Replaced machines may have new node ids.
 
     `times` receives the progress of the recovery. Without `same_ids`, objects may have been created again.
+    The monitor's writes after the Unix time `writes_until` may be gone.
     Raises ConditionNotMet, after the findings, if the swarm's objects cannot be read.
     """
     context = deployment.context
     stage = message("compare the swarm with the baseline")
     # Marks are the configs that the monitor keeps creating. A missing one is a lost write.
-    marks = tuple(each.name for each in context.monitor.timed_writes)
+    marks = tuple(each.name for each in context.monitor.timed_writes if each.acknowledged_at < writes_until)
     expected = replace(deployment.baseline, state=before, marks=marks)  # what the swarm must contain
     baseline = Baseline(expected, same_ids, data=context.data_tracker.baseline)  # that, plus the data in its volumes
     observer = create_observer(deployment, time.time())

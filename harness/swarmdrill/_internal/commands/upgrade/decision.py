@@ -38,6 +38,7 @@ from swarmdrill._internal.judge.consequences import can_lead_to
 from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_warnings import find_data_warnings, find_failed_traffic
+from swarmdrill._internal.judge.old_entries import find_old_entry_warnings
 from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.plain_containers import find_container_warnings
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
@@ -75,6 +76,7 @@ ADVICE_BY_CAUSE = {  # by the cause of a NO-GO
         "Fix the restore until `swarmdrill certify` passes with the disaster stack-removed. A rollback must "
         "bring back the stack as well as its data."
     ),
+    "own-rollback-failed": message("Fix the steps under upgrade.rollback; the transcript has their output."),
     "not-repaired": message("Back up each node's volumes first: an interrupted upgrade may require a new node."),
     "over-limit": message(
         "Upgrade one node at a time, and wait until its services answer again before you continue. Add replicas to "
@@ -191,6 +193,12 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
     )
 
 
+def list_causes_of_no_go(results: UpgradeResults) -> list[Reason]:
+    """Return the failures that follow from no other, each with its advice."""
+    groups = _group_by_cause([*_find_no_go_reasons(results)])
+    return [replace(first.finding, specific_advice=first.advice) for first, *_ in groups]
+
+
 def _group_by_cause(failures: Sequence[_Failure]) -> list[list[_Failure]]:
     """Return each cause followed by its consequences, without the failures that only repeat an earlier one."""
     groups: list[list[_Failure]] = []
@@ -296,7 +304,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         warnings=[
             *_find_moves_from_data(results),
             *_find_stopped_containers(results),
-            *dict.fromkeys(_find_rollback_warnings(results, decision.verdict)),
+            *dict.fromkeys([*_find_old_entries(results), *_find_rollback_warnings(results, decision.verdict)]),
         ],
     )
 
@@ -307,6 +315,11 @@ def _describe_engine(source: str, runtimes: str | None) -> str:
 
 def _format_version_change(earlier: str, later: str) -> str:
     return message("{earlier} to {later}", earlier=earlier, later=later)
+
+
+def _find_old_entries(results: UpgradeResults) -> Iterator[Message]:
+    if checkpoint := results.comparison.checkpoint:
+        yield from (warning.text for warning in find_old_entry_warnings(checkpoint.baseline, checkpoint.observation))
 
 
 def _find_moves_from_data(results: UpgradeResults) -> Iterator[Message]:
@@ -515,7 +528,8 @@ def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
         yield message("no requests were sent during the upgrade")
     if results.load.unmonitored_targets:
         yield message("monitoring stopped early for {names:,}", names=results.load.unmonitored_targets)
-    if not any(each.way is RollbackMethod.BACKUP for each in results.rollbacks):
+    has_own_rollback_failed = any(each.is_own and not each.works for each in results.rollbacks)
+    if not has_own_rollback_failed and not any(each.way is RollbackMethod.BACKUP for each in results.rollbacks):
         yield message("the pre-upgrade backup was not restored")
     if results.ending.early_end_reason:
         yield message("--depth=full ended early: {why}", why=results.ending.early_end_reason)

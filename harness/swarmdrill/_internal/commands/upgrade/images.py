@@ -115,9 +115,12 @@ class ImageTracker:
             cause = message("A replacement node starts without images.")
             self._record_missing(machine.name, last.names, cause, lost=False)
 
+    def select_nodes_to_reload(self, machines: Sequence[Machine]) -> list[Machine]:
+        return [each for each in machines if each.name in self._nodes_to_reload]
+
     def reload_lost_images(self, machines: Sequence[Machine]) -> None:
         """Load the drill's images on the nodes that lost any, as a pull would. Raises ConditionNotMet."""
-        nodes = [each for each in machines if each.name in self._nodes_to_reload]
+        nodes = self.select_nodes_to_reload(machines)
         if not nodes:
             return
         request, cluster = self.context.request, self.context.cluster

@@ -131,6 +131,7 @@ class UpgradeNotes:
     downtime: Sequence[Downtime] = ()
     commands: list[RehearsedCommand] = field(default_factory=list)
     procedure_seconds: float | None = None  # None unless the operator's own procedure ran
+    step_starts: list[float] = field(default_factory=list)  # the Unix time at which each step began
     incidents: list[Incident] = field(default_factory=list)
     has_built_in_rollback: bool = False  # whether the rollback does without a restore of the user's
     rejoined_workers: Sequence[str] = ()  # those with a new node id, which the pre-upgrade backup does not have

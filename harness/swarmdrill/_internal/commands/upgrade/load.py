@@ -1,12 +1,17 @@
 """Measure an upgrade's impact on HTTP requests and management calls. A "target" is one HTTP probe on one node."""
 
+import time
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import pairwise
 
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.upgrade import balancer
 from swarmdrill._internal.commands.upgrade.histogram import Histogram
+from swarmdrill._internal.commands.upgrade.job import LoadResult, UpgradeResults
 from swarmdrill._internal.commands.upgrade.outcome import Requests
+from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.pipeline.monitoring import availability
 from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, Monitor, Sample, Samples, find_outages
 
@@ -18,6 +23,20 @@ RESOLUTION_SECONDS = availability.RESOLUTION_SECONDS
 MAX_LAG_SECONDS = 0.1  # measured times are unreliable if requests are sent further behind schedule
 
 
+def measure_load(deployment: Deployment, results: UpgradeResults, since: float) -> LoadResult:
+    """Summarize the requests from a Unix time until now. Divide them among `results.steps`, so that those add up."""
+    monitor, required, now = deployment.context.monitor, deployment.required_responses, time.time()
+    samples = _http_samples(monitor)  # read once, because answers keep arriving
+    periods = pairwise([since, *results.notes.step_starts[1 : len(results.steps)], now])
+    for number, (step, (began, ended)) in enumerate(zip(results.steps, periods, strict=False)):
+        requests = _summarize(monitor, samples, required, began, ended, step.machines)
+        results.steps[number] = replace(step, requests=requests)
+    # `elsewhere` counts failed requests to nodes that were not being upgraded, which can only be told step by step.
+    elsewhere = sum(step.requests.elsewhere for step in results.steps)
+    total = replace(_summarize(monitor, samples, required, since, now), elsewhere=elsewhere)
+    return LoadResult(total, find_unmonitored_targets(monitor, now))
+
+
 def summarize_requests(
     monitor: Monitor,
     required_responses: Mapping[str, int],
@@ -26,7 +45,17 @@ def summarize_requests(
     upgraded_nodes: Collection[str] = (),
 ) -> Requests:
     """Summarize the requests between two Unix times. `required_responses` is how many nodes must answer each probe."""
-    samples = _http_samples(monitor)
+    return _summarize(monitor, _http_samples(monitor), required_responses, since, until, upgraded_nodes)
+
+
+def _summarize(
+    monitor: Monitor,
+    samples: Samples,
+    required_responses: Mapping[str, int],
+    since: float,
+    until: float,
+    upgraded_nodes: Collection[str] = (),
+) -> Requests:
     counted_samples = _expected_samples(samples, required_responses)
     in_period = [(target, sample) for target, sample in counted_samples if since <= sample.at < until]
     if not in_period:
@@ -36,6 +65,9 @@ def summarize_requests(
     # Latency counts from the scheduled time. Otherwise it would hide a stall's late requests (coordinated omission).
     latency = Histogram(each.delay_seconds + each.duration_seconds for _, each in in_period if each.passed)
     probes = [name for probe, name in monitor.probe_names.items() if probe.url]  # HTTP and TCP
+    balanced_failures = {
+        key for name in probes for key in balancer.find_failures(availability.samples_of(samples, name))
+    }
     return Requests(
         sent=len(in_period),
         failed=len(failed_targets),
@@ -48,6 +80,7 @@ def summarize_requests(
         histogram=latency.encode(),
         latest=max(each.delay_seconds for _, each in in_period),  # the greatest lag
         gap=max(_longest_gap_seconds(availability.samples_of(samples, name), since, until) for name in probes),
+        failed_behind_balancer=sum((target, sample.at) in balanced_failures for target, sample in in_period),
     )
 
 

@@ -8,15 +8,26 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
-from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, summarize_error
+from swarmdrill._internal.commands.upgrade import holds
+from swarmdrill._internal.commands.upgrade.actions import ActionLog
 from swarmdrill._internal.commands.upgrade.attribution import OverloadGuard, require_restore_at_fault, rollback_failures
 from swarmdrill._internal.commands.upgrade.comparison import find_changes, wait_for_workload
+from swarmdrill._internal.commands.upgrade.decision import list_causes_of_no_go
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
+from swarmdrill._internal.commands.upgrade.job import Incident, UpgradeResults
 from swarmdrill._internal.commands.upgrade.outcome import RollbackMethod, RollbackResult
-from swarmdrill._internal.commands.upgrade.rollback_impact import describe_outages, weigh_listed_stores
+from swarmdrill._internal.commands.upgrade.procedure.own_rollback import rehearse_own_rollback
+from swarmdrill._internal.commands.upgrade.rollback_impact import (
+    describe_downtime,
+    describe_outages,
+    weigh_listed_stores,
+)
+from swarmdrill._internal.commands.upgrade.rollback_record import list_commands, list_repairs
 from swarmdrill._internal.execution.roles import current_leader
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
 from swarmdrill._internal.judge.objects import with_credentials_of
@@ -76,6 +87,8 @@ class RollbackTester:
     original_engine: str
     results: list[RollbackResult]
     same_ids: bool = True  # False if the upgrade may have created objects again, which a downgrade does not undo
+    is_built_in: bool = False  # whether the backup and the restore are the lab's own
+    _replacement_reason: Message = NO_MESSAGE  # of the current test's downgrade
     _old_engine_read_state: bool | None = None  # whether the old engine could load the state intact; None if unknown
     _check_seconds: float = 0.0  # of the traffic and the control, which are no part of the rollback
 
@@ -90,6 +103,35 @@ class RollbackTester:
         # `_test_downgrade` has set `_old_engine_read_state`. Store it in the field `read` of the result just recorded.
         self.results[-1] = replace(self.results[-1], read=self._old_engine_read_state)
         return self._run_and_record(RollbackMethod.BACKUP, step_number, lambda: self._test_restore(restore_point))
+
+    def test_own_rollback(self, upgrade: UpgradeResults, restore_point: RestorePoint) -> bool:
+        """Test upgrade.rollback and, if it works, a restore. Its failures become incidents of the `upgrade`."""
+        failures: list[Reason] = []
+        outages: list[Message] = []
+
+        def roll_back() -> Problems:
+            try:
+                own = rehearse_own_rollback(
+                    self.installer, self._deployment, upgrade, restore_point.state, same_ids=self.same_ids
+                )
+            except ConditionNotMet as problem:
+                failures.append(timeout_finding(summarize_error(problem)))
+            else:
+                failures.extend(list_causes_of_no_go(own))
+                outages.extend(describe_downtime(own.notes.downtime))
+            return failures
+
+        step_number = len(upgrade.steps)
+        works = self._run_and_record(RollbackMethod.ENGINES, step_number, roll_back)
+        self.results[-1] = replace(self.results[-1], is_own=True, outages=[*self.results[-1].outages, *outages])
+        for failure in failures:  # conclusive, because the lab has been ruled out
+            finding = difference_finding(message("your rollback failed: {why}", why=failure.text))
+            upgrade.notes.incidents.append(
+                Incident("own-rollback-failed", replace(finding, specific_advice=failure.specific_advice))
+            )
+        return works and self._run_and_record(
+            RollbackMethod.BACKUP, step_number, partial(self._test_restore, restore_point)
+        )
 
     def upgrade_and_test_rollback(self, step_number: int, engine_by_node: Mapping[str, str]) -> bool:
         """Back up, upgrade to `engine_by_node`, then test a downgrade and a restore. Raises ConditionNotMet."""
@@ -124,7 +166,13 @@ class RollbackTester:
         """Put every node back on the original engine. Return why the nodes did not recover; empty if they did."""
         cluster, engine_by_node = self.installer.cluster, self.installer.engine_by_node
         upgraded = [each for each in cluster.machines if engine_by_node[each.name] != self.original_engine]
-        return self.installer.change_engine(upgraded, self.original_engine).problem
+        released = cluster.on_each(partial(holds.release_holds, self.installer), upgraded)
+        self._deployment.context.container_reader.excuse_machines(each.name for each in upgraded)
+        change = self.installer.change_engine(upgraded, self.original_engine)
+        self._replacement_reason = change.replacement_reason
+        for machine in () if change.replacement_reason else upgraded:
+            holds.renew_holds(self.installer, machine, released[machine.name])
+        return change.problem
 
     def _test_downgrade(self, before: ClusterState) -> Problems:
         """Downgrade, compare the swarm with its state `before` the upgrade, and set `_old_engine_read_state`."""
@@ -168,6 +216,10 @@ class RollbackTester:
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         if context.requires_same_ids:
             context.data_tracker.databases.note_no_disaster()
+        if self.is_built_in:  # a plain container that the lab's own restart leaves down is not the operator's fault
+            context.container_reader.excuse_machines(each.name for each in context.cluster.machines)
+        else:
+            context.container_reader.withdraw_excuses(context.cluster.machines)
         restored = run_restore(self._deployment, restore_point)
         if rollback_failures(restored.findings):
             require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)
@@ -196,6 +248,9 @@ class RollbackTester:
         started_at, self._check_seconds = time.time(), 0.0
         journal = self._deployment.context.journal
         earlier_checkpoint_count = len(journal.checkpoints)
+        step_runs = self._deployment.context.step_runner.runs
+        earlier_run_count = len(step_runs)
+        self.installer.actions, self._replacement_reason = ActionLog(), NO_MESSAGE
         with trace.phase("test rollback after step {number}: {way}", number=step_number, way=method.value):
             try:
                 problems = action()
@@ -217,6 +272,9 @@ class RollbackTester:
             seconds=round(ended_at - started_at, 1),
             outages=[*describe_outages(self._deployment, times, started_at, ended_at)],
             stores=weigh_listed_stores(journal.checkpoints[earlier_checkpoint_count:]),
+            commands=[*list_commands(self.installer, step_runs[earlier_run_count:] if self.is_built_in else ())],
+            replacement_reason=self._replacement_reason,
+            repairs=[*list_repairs(self.installer, started_at)],
         )
         self.results.append(result)
         return not problems

@@ -12,7 +12,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsagePr
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quoted, summarize_error
 from swarmdrill._internal.base.note_kinds import NoteKind
 from swarmdrill._internal.base.phases import Milestone
-from swarmdrill._internal.commands.upgrade import comparison, load, mixed_versions, task_changes
+from swarmdrill._internal.commands.upgrade import comparison, holds, load, mixed_versions, task_changes
 from swarmdrill._internal.commands.upgrade.attribution import OverloadGuard, require_upgrade_at_fault
 from swarmdrill._internal.commands.upgrade.built_in import read_built_in_drill
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
@@ -23,7 +23,6 @@ from swarmdrill._internal.commands.upgrade.job import (
     ComparisonResult,
     Ending,
     LabSpeed,
-    LoadResult,
     StopCause,
     UpgradeResults,
     UpgradeStopped,
@@ -44,7 +43,7 @@ from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.commands.upgrade.restored import origin
 from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback
 from swarmdrill._internal.commands.upgrade.task_moves import TaskMoves
-from swarmdrill._internal.commands.upgrade.watch import SwarmWatch, measure_downtime
+from swarmdrill._internal.commands.upgrade.watch import SwarmWatch
 from swarmdrill._internal.execution.docker_failures import find_bugs_in_logs, is_secrets_remount_race, read_engine_logs
 from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.execution.procedure import StepsProcedure
@@ -126,7 +125,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         engine_history = _upgrade(installer, deployment, membership, task_moves, results)
         notes.rejoined_workers = [each.name for each in cluster.workers if each.name in installer.rejoined]
         with _attributing_changes(cluster, results):
-            results.load = _measure_load(deployment, results.steps, began)
+            results.load = load.measure_load(deployment, results, began)
             results.comparison = _compare_with_baseline(
                 deployment,
                 restore_point,
@@ -140,8 +139,10 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         notes.tasks = task_changes.compare_tasks(tasks_before, tasks_after)
         # Test the rollback from the last step. At full depth, also test the earlier steps and interruptions.
         overload_guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
-        rollback_tester = RollbackTester(installer, overload_guard, request.versions[0], results.rollbacks, same_ids)
-        rollback_works = rollback_tester.test_rollback(len(results.steps), restore_point)
+        rollback_tester = RollbackTester(
+            installer, overload_guard, request.versions[0], results.rollbacks, same_ids, notes.has_built_in_rollback
+        )
+        rollback_works = _test_last_rollback(rollback_tester, restore_point, results)
         early_end_reason = NO_MESSAGE
         if rollback_works and request.depth is Depth.FULL:
             try:
@@ -186,15 +187,15 @@ def _create_context(
 
 def _must_keep_ids(drill: Drill) -> bool:
     """Whether the objects must have their old ids after the upgrade. Only the operator's steps may recreate them."""
-    return not drill.upgrade.has_procedure or (drill.judge.ids == "same" and not drill.upgrade.window)
+    has_own_steps = drill.upgrade.has_procedure or drill.upgrade.rollback
+    return not has_own_steps or (drill.judge.ids == "same" and not drill.upgrade.window)
 
 
 def _describe_untested_procedure(context: DrillContext) -> list[Message]:
     if context.spec.upgrade.has_procedure:
-        gaps = [
-            message("tests of the swarm between two nodes' upgrades (only the built-in procedure has them)"),
-            message("your own steps during a rollback (the lab downgrades all nodes at once)"),
-        ]
+        gaps = [message("tests of the swarm between two nodes' upgrades (only the built-in procedure has them)")]
+        if not context.spec.upgrade.rollback:
+            gaps.append(message("your own rollback (add its steps under upgrade.rollback)"))
     else:
         gaps = [message("draining and rebooting nodes (add your own steps under `upgrade` in a drill file)")]
     return [gap.with_kind(NoteKind.OUT_OF_SCOPE) for gap in gaps]
@@ -204,7 +205,7 @@ def _fetch_engines(installer: DockerInstaller, versions: Sequence[str]) -> None:
     """Download all packages in advance, and build a node image for each target that cannot be installed in place."""
     for name in versions:
         packages.download_engine_packages(releases.find_release(installer.build_of(name)))
-    if installer.context.spec.upgrade.steps:
+    if installer.context.spec.upgrade.installs_packages:
         offer_packages(installer, original=versions[0], target=versions[-1])
         return
     for name in versions[1:]:  # the lab already runs the first version
@@ -305,9 +306,7 @@ def _upgrade(
                 return ProcedureStage(installer, deployment, membership, task_moves, watch, results).run()
             return _run_steps(installer, deployment, membership, task_moves, results)
     finally:
-        services = deployment.baseline.services or {}
-        servers = [name for name, service in services.items() if service.running and service.mode != "job"]
-        results.notes.downtime = measure_downtime(watch.sightings, watch.sightings[0].serving.intersection(servers))
+        results.notes.downtime = watch.measure_downtime(deployment.baseline)
 
 
 def _run_steps(
@@ -365,6 +364,7 @@ def _run_step(
     cluster, monitor = installer.cluster, installer.context.monitor
     names = [machine.name for machine in machines]
     began = time.time()
+    results.notes.step_starts.append(began)
     times = RecoveryTimes(began)
     placements = comparison.read_placements(cluster)
     includes_leader = current_leader(cluster) in (*names, "")  # "" is an unknown leader, which may be any of them
@@ -439,14 +439,6 @@ def _test_mixed_versions(installer: DockerInstaller, engine: str) -> Sequence[Ca
     return mixed_versions.run_mixed_version_calls(context.cluster, tested_managers, context.roles.client, content_file)
 
 
-def _measure_load(deployment: Deployment, steps: Sequence[UpgradeStep], since: float) -> LoadResult:
-    monitor, now = deployment.context.monitor, time.time()
-    requests = load.summarize_requests(monitor, deployment.required_responses, since, now)
-    # `elsewhere` counts failed requests to nodes that were not being upgraded, which can only be told step by step.
-    requests = replace(requests, elsewhere=sum(step.requests.elsewhere for step in steps))
-    return LoadResult(requests, load.find_unmonitored_targets(monitor, now))
-
-
 def _compare_with_baseline(
     deployment: Deployment,
     restore_point: RestorePoint,
@@ -501,8 +493,19 @@ def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults
         raise
 
 
+def _test_last_rollback(tester: RollbackTester, restore_point: RestorePoint, results: UpgradeResults) -> bool:
+    """Roll back from the last step, with the operator's steps if there are any. Return whether the restore worked."""
+    if tester.installer.context.spec.upgrade.rollback:
+        if not any(step.problem for step in results.steps):
+            return tester.test_own_rollback(results, restore_point)
+        results.notes.not_covered.append(message("upgrade.rollback (a node did not come back from the upgrade)"))
+    return tester.test_rollback(len(results.steps), restore_point)
+
+
 def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults) -> None:
     """Test interruptions and each step's rollbacks, and stop at the first failure. The outcomes go into `results`."""
+    installer = rollback_tester.installer
+    installer.cluster.on_each(partial(holds.release_holds, installer), installer.cluster.machines)  # to upgrade again
     # Downgrades can repeat a mix of versions. Test each mix once, at its last step, and skip the all-original one.
     last_step_by_engines = {}  # the key is the tuple of all nodes' versions
     for number, engine_by_node in engine_history.items():

@@ -11,7 +11,13 @@ from importlib.resources import files
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
-from swarmdrill._internal.commands.upgrade.outcome import TaskChange, TaskComparison, TaskProperty, UpgradeStep
+from swarmdrill._internal.commands.upgrade.outcome import (
+    HOST_MAXIMUM,
+    TaskChange,
+    TaskComparison,
+    TaskProperty,
+    UpgradeStep,
+)
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.services import list_task_containers
@@ -80,7 +86,7 @@ def parse_task(texts: Mapping[str, str]) -> Task:
     """Return a task's values from the texts of its files in /proc/PID."""
     return dict(
         (
-            *_parse_limits(texts["limits"]),
+            *_parse_limits(texts["limits"], texts.get("node-limits", "")),
             *_parse_capabilities(texts["status"]),
             *_parse_mounts(texts["mountinfo"]),  # of two mounts at one path, the later one hides the other
             *_parse_address_families(texts["net/fib_trie"], texts.get("net/if_inet6", "")),
@@ -88,11 +94,13 @@ def parse_task(texts: Mapping[str, str]) -> Task:
     )
 
 
-def _parse_limits(limits: str) -> _Values:
+def _parse_limits(limits: str, node_limits: str) -> _Values:
+    """Yield a task's limits. The hard limits of the node's first process come from the lab's host."""
+    ceilings = {name: hard for name, _, hard in _LIMIT.findall(node_limits) if hard not in ("0", "unlimited")}
     for name, soft, hard in _LIMIT.findall(limits):
         if name != _SET_BY_MEMORY_SIZE:
-            yield (TaskProperty.SOFT_LIMIT, name), frozenset({soft})
-            yield (TaskProperty.HARD_LIMIT, name), frozenset({hard})
+            for kind, value in ((TaskProperty.SOFT_LIMIT, soft), (TaskProperty.HARD_LIMIT, hard)):
+                yield (kind, name), frozenset({HOST_MAXIMUM if value == ceilings.get(name) else value})
 
 
 def _parse_capabilities(status: str) -> _Values:

@@ -11,6 +11,7 @@ from swarmdrill._internal.base.background import repeating
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade.outcome import Downtime
+from swarmdrill._internal.judge.observation import Observation
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Document, Row
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent
@@ -84,6 +85,12 @@ class SwarmWatch:
             return () if is_stopped else self._containers.get(machine.name, ())
         except LabBroken:  # the node is rebooting
             return ()
+
+    def measure_downtime(self, baseline: Observation) -> list[Downtime]:
+        """Return the downtime of the baseline's servers that ran at the first sighting."""
+        services = baseline.services or {}
+        servers = [name for name, service in services.items() if service.running and service.mode != "job"]
+        return measure_downtime(self.sightings, self.sightings[0].serving.intersection(servers))
 
     def at(self, moment: float) -> Sighting:
         """Return the last sighting up to a Unix time, or else the first one."""

@@ -70,16 +70,23 @@ class Driver:
     _has_ended: bool = False
 
     def run(self, plan: UpgradePlan) -> None:
-        cluster, versions = self.installer.cluster, plan.request.versions
-        steps = self.installer.context.spec.upgrade.steps
-        if steps:
-            engine_by_node = dict.fromkeys(self.installer.engine_by_node, versions[-1])
-            self.turns.append(Turn(cluster.machines, versions[-1], time.time(), engine_by_node=engine_by_node))
+        if steps := self.installer.context.spec.upgrade.steps:
+            self._begin_turn_of_all(plan.request.versions[-1])
             with trace.phase("run your procedure"), self._ending_on_failure():
                 self._run_steps("upgrade.steps", steps, {})
         else:
             self._run_short_form(plan)
         self.turns[-1].ended = time.time()
+
+    def roll_back(self, plan: UpgradePlan) -> None:
+        self._begin_turn_of_all(plan.request.versions[0])
+        with trace.phase("run your rollback"), self._ending_on_failure():
+            self._run_steps("upgrade.rollback", self.installer.context.spec.upgrade.rollback, {})
+        self.turns[-1].ended = time.time()
+
+    def _begin_turn_of_all(self, engine: str) -> None:
+        engine_by_node = dict.fromkeys(self.installer.engine_by_node, engine)
+        self.turns.append(Turn(self.installer.cluster.machines, engine, time.time(), engine_by_node=engine_by_node))
 
     @contextmanager
     def _ending_on_failure(self) -> Iterator[None]:

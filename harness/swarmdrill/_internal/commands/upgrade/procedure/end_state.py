@@ -126,15 +126,7 @@ def require_versions(installer: DockerInstaller, engine_by_node: Mapping[str, st
 
 
 def require_settings_back(before: SwarmSettings, after: SwarmSettings, *, has_window: bool) -> None:
-    """Raise UpgradeStopped if a node is listed twice or has another role or availability, or a service was removed."""
-    for name in after.list_stale_entries():
-        count = sum(node.name == name for node in after.nodes)
-        text = message("{machine} is listed {number} times", machine=name, number=count)
-        advice = message(
-            "A node that leaves the swarm keeps its entry. Remove that with `docker node rm NODE` "
-            "before the node joins again."
-        )
-        raise UpgradeStopped(StopCause.NODE_NOT_RETURNED, [text], advice)
+    """Raise UpgradeStopped if a node has another role or availability, or a service was removed."""
     if changes := [*_describe_changes(before, after)]:
         raise UpgradeStopped(StopCause.NODE_NOT_RETURNED, changes)
     recreated = [name for name, id_ in before.service_ids.items() if after.service_ids.get(name, id_) != id_]

@@ -41,6 +41,7 @@ class ProcedureStage:
     task_moves: TaskMoves
     watch: SwarmWatch
     results: UpgradeResults
+    is_rollback: bool = False  # whether to run upgrade.rollback instead of the upgrade
     _rebooted: Sequence[str] = ()  # the machines that the procedure has rebooted
 
     def run(self) -> dict[int, Mapping[str, str]]:
@@ -54,7 +55,9 @@ class ProcedureStage:
         driver = Driver(self.installer, self.watch, timeline, notes.commands, self._describe_left_data)
         self.watch.on_sighting = self._note_left_data
         with without_probe_service(context), left_to_procedure(self.installer):
-            driver.run(self.results.plan)
+            run_steps = driver.roll_back if self.is_rollback else driver.run
+            run_steps(self.results.plan)
+        notes.step_starts += [turn.began for turn in driver.turns]
         first, last = driver.turns[0], driver.turns[-1]
         notes.procedure_seconds = round(last.ended - first.began, 1)
         self._rebooted = list_rebooted(context.cluster)
@@ -102,7 +105,9 @@ class ProcedureStage:
     def _check_end_state(self, driver: Driver, before: end_state.SwarmSettings) -> Message:
         """Return why a node has not come back; empty if all have. Raises UpgradeStopped for any other failure."""
         installer, context, last = self.installer, self.deployment.context, driver.turns[-1]
-        if context.spec.upgrade.steps:  # so that a rollback installs the original packages on every node
+        if (
+            self.is_rollback or context.spec.upgrade.steps
+        ):  # so that a rollback installs the original packages on every node
             installer.engine_by_node.update(last.engine_by_node)
         errors = end_state.find_stopped_engines(installer)
         start_failures = []

@@ -32,8 +32,10 @@ def render_plan(
     """Yield the lines of the plan: a heading, the tree of stages, and the --moves option that repeats it."""
     original = request.versions[0]
     is_full = request.depth is Depth.FULL
+    own_rollback = [*map(_describe_step, own_steps.rollback)] if own_steps else []
+    downgrade = message("downgrade to {version}, keeping the state", version=original)
     rollbacks = [
-        message("downgrade to {version}, keeping the state", version=original),
+        *(own_rollback or [downgrade]),
         message("restore the pre-upgrade backup on {version}", version=original),
         *([message("restore a post-upgrade backup on {version}", version=original)] if is_full else []),
     ]

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.commands.upgrade.outcome import TaskChange, TaskComparison, TaskProperty
+from swarmdrill._internal.commands.upgrade.outcome import HOST_MAXIMUM, TaskChange, TaskComparison, TaskProperty
 
 _MAX_PATHS = 4  # a bind mount of / has dozens of mounts below it
 
@@ -67,7 +67,11 @@ def _describe_change(change: TaskChange, subjects: Sequence[str]) -> Message:
         if after:
             return message("{what}: {values:,} added", what=what, values=after)
         return message("{what}: {values:,} removed", what=what, values=before)
-    return message("{what}: {before} → {after}", what=what, before=before, after=after)
+    return message("{what}: {before} → {after}", what=what, before=_name_values(before), after=_name_values(after))
+
+
+def _name_values(values: Sequence[str]) -> list[str]:
+    return [message("the host's maximum") if value == HOST_MAXIMUM else value for value in values]
 
 
 def _describe_property(kind: TaskProperty, subjects: Sequence[str]) -> str:

@@ -15,7 +15,8 @@ from swarmdrill._internal.commands.upgrade.outcome import (
     UpgradeOutcome,
     UpgradeStep,
 )
-from swarmdrill._internal.commands.upgrade.report.answer import describe_store, rollback_summary, step_title
+from swarmdrill._internal.commands.upgrade.report.answer import describe_store, list_help, rollback_summary, step_title
+from swarmdrill._internal.commands.upgrade.report.ticket_text import as_markdown
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.reports import markdown
 
@@ -38,26 +39,24 @@ _GROUPS = ("managers", "workers", "all", "followers")
 _INDENT = "    "  # of the lines that continue a list item
 
 
-def as_markdown(text: str) -> str:
-    return markdown.escape(redact(localized(text)))
-
-
 def procedure_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     """Yield the numbered steps of the upgrade, and how long they took."""
     procedure = outcome.procedure
     if procedure is None:  # an earlier version stored only the order of the nodes
-        yield from _number([as_markdown(step_title(step)) for step in outcome.steps])
+        yield from _number([as_markdown(step_title(step), outcome.hosts) for step in outcome.steps])
         return
     items = [_format_backup(procedure, outcome)]
     if procedure.steps:
         items += [_format_command(command, outcome) for command in procedure.steps]
     else:
         items.append(_format_turns(procedure, outcome))
+    items.append(_format_final_check(outcome.versions[-1]))
     yield from _number(items)
     if outcome.stopped_step and procedure.steps:  # the lab's one step for all nodes is none of those listed
         yield from ("", as_markdown(message("The rehearsal stopped at the failure above.")))
     elif outcome.stopped_step:
-        yield from ("", as_markdown(message("The rehearsal stopped at this step: {step}.", step=outcome.stopped_step)))
+        text = message("The rehearsal stopped at this step: {step}.", step=outcome.stopped_step)
+        yield from ("", as_markdown(text, outcome.hosts))
     elif seconds := outcome.procedure_seconds:
         yield from ("", as_markdown(message("Without the backup, this took {seconds:.0f} s.", seconds=seconds)))
     elif seconds := sum(step.total_seconds for step in outcome.steps):
@@ -66,6 +65,15 @@ def procedure_lines(outcome: UpgradeOutcome) -> Iterator[str]:
             seconds=seconds,
         )
         yield from ("", as_markdown(text))
+
+
+def _format_final_check(version: str) -> str:
+    text = message(
+        "Check that `docker node ls` shows every node as Ready with Docker {version}, and that `docker service ls` "
+        "shows all replicas.",
+        version=version.partition("+")[0],
+    )
+    return as_markdown(text)
 
 
 def _format_backup(procedure: Procedure, outcome: UpgradeOutcome) -> str:
@@ -123,25 +131,44 @@ def rollback_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     results = {result.way: result for result in outcome.way_back if result.after == len(outcome.steps)}
     items = []
     if downgrade := results.get(RollbackMethod.ENGINES):
-        text = message(
-            "On all nodes at once, stop Docker, install the packages of Docker {version}, and start Docker.",
-            version=outcome.versions[0],
-        )
-        items.append(_with_result(as_markdown(text), downgrade, outcome))
+        items.append(_with_result(_format_downgrade(downgrade, outcome), downgrade, outcome))
     if restore := results.get(RollbackMethod.BACKUP):
-        items.append(_with_result(_format_restore(outcome), restore, outcome))
+        items.append(_with_result(_format_restore(restore, outcome), restore, outcome))
     yield from _number(items)
     has_earlier_steps = len(outcome.steps) > 1 and any(result.after < len(outcome.steps) for result in outcome.way_back)
     if (has_earlier_steps or outcome.point_of_no_return is not None) and (summary := rollback_summary(outcome)):
-        yield from ("", as_markdown(summary))
+        yield from ("", as_markdown(summary, outcome.hosts))
 
 
-def _format_restore(outcome: UpgradeOutcome) -> str:
+def _format_downgrade(result: RollbackResult, outcome: UpgradeOutcome) -> str:
+    version = outcome.versions[0]
+    if result.is_own and outcome.procedure:
+        commands = [_format_command(command, outcome) for command in outcome.procedure.rollback]
+        return _with_steps(message("Roll back to Docker {version}:", version=version), commands)
+    if result.replacement_reason:
+        text = message(
+            "Replace the nodes with ones that have Docker {version}, and keep their names, addresses and data. apt "
+            "could not install that version in place: {why}",
+            version=version,
+            why=result.replacement_reason,
+        )
+        return as_markdown(text, outcome.hosts)
+    if not result.commands:  # an earlier version did not store them
+        text = message("Go back to Docker {version} on all nodes at once. No commands were recorded.", version=version)
+        return as_markdown(text)
+    commands = [_format_command(command, outcome) for command in result.commands]
+    return _with_steps(message("Roll back to Docker {version}:", version=version), commands)
+
+
+def _format_restore(result: RollbackResult, outcome: UpgradeOutcome) -> str:
     title = message("If that is not enough, restore the backup.")
     if outcome.procedure is None:
         return as_markdown(title)
     if outcome.procedure.restore:
         return _with_steps(title, [_format_command(command, outcome) for command in outcome.procedure.restore])
+    if result.commands:
+        title = message("If that is not enough, restore the backup. Use the path of your own copy of `swarm`:")
+        return _with_steps(title, [_format_command(command, outcome) for command in result.commands])
     how = message("Stop Docker on all managers, replace each one's `swarm` directory with its copy, and start Docker.")
     return f"{as_markdown(title)} {localized(how)}"
 
@@ -157,10 +184,14 @@ def _with_result(item: str, result: RollbackResult, outcome: UpgradeOutcome) -> 
     else:
         total = message("✓ Worked in {seconds:.0f} s, including the downgrade.", seconds=seconds)
         details = message("During the restore: {outages:;}.", outages=outages)
-    parts = [f"**{as_markdown(total)}**", *([as_markdown(details)] if outages else [])]
+    if help_needed := list_help(result, outcome):
+        total = message(
+            "! Took {seconds:.0f} s, and needed more than that: {help:;}.", seconds=seconds, help=help_needed
+        )
+    parts = [f"**{as_markdown(total, outcome.hosts)}**", *([as_markdown(details)] if outages else [])]
     for store in result.stores:
         if store.status in (Coverage.LOST, Coverage.NOT_CHECKED):
-            parts.append(as_markdown(describe_store(store)))
+            parts.append(as_markdown(describe_store(store), outcome.hosts))
     return f"{item}\n\n{' '.join(parts)}"
 
 
@@ -170,7 +201,10 @@ def _format_command(command: DrillCommand, outcome: UpgradeOutcome) -> str:
     is_only_manager = command.on == "other-manager" and outcome.lab.get("managers") == "1"
     place = "manager1" if is_only_manager else command.on
     details: list[str] = [_PLACES.get(place) or outcome.host_names([place])[0]]
-    if command.service:
+    if command.machines and command.on != "client":
+        details = [message("{names:,}", names=outcome.host_names(command.machines))]
+        details += [message("at once")] if len(command.machines) > 1 else []
+    elif command.service:
         details = [message("a task of {service}", service=command.service)]
     elif command.on in _GROUPS:
         details.append(_ORDERS.get(command.order, message("at once")))
@@ -183,7 +217,7 @@ def _format_command(command: DrillCommand, outcome: UpgradeOutcome) -> str:
     if command.may_fail:
         details.append(message("ignoring a failure"))
     where, run = as_markdown(message("On {details:,}:", details=details)), redact(command.run).strip()
-    if "\n" not in run:
+    if "\n" not in run and "\t" not in run:  # a browser may show a tab in a code span as a space
         return f"{where} {markdown.code(run)}"
     fence = "`" * max([3, *(len(backticks) + 1 for backticks in re.findall("`+", run))])
     return f"{where}\n{fence}sh\n{run}\n{fence}"

@@ -151,10 +151,10 @@ def _join_with_specs(cluster: Cluster, specs: Mapping[Machine, Mapping[str, Any]
         manager.engine.typed(line, why=message("update node {hostname}", hostname=machine.name)).or_raise()
 
 
-def _readmit_workers(cluster: Cluster, new_ids: Mapping[str, str]) -> None:
-    """Make each worker join again whose new id the restored swarm does not know, in place of its old entry."""
+def _readmit_workers(cluster: Cluster, new_ids: Mapping[str, str]) -> list[Machine]:
+    """Make each worker join again whose new id the restored swarm does not know, and return those workers."""
     if not (workers := [each for each in cluster.workers if each.name in new_ids]):
-        return
+        return []
     leader = wait_for_leader(cluster)
     nodes = read_user_objects(leader).objects_with_prefix("node/")
     entries, known_ids = {each.name: each for each in nodes}, {each.id for each in nodes}
@@ -164,6 +164,7 @@ def _readmit_workers(cluster: Cluster, new_ids: Mapping[str, str]) -> None:
         membership.leave(machine).or_raise()
         membership.remove(entries[machine.name].id, through=leader, force=True).or_raise()
     _join_with_specs(cluster, {each: entries[each.name].fields["Spec"] for each in strangers})
+    return strangers
 
 
 @dataclass(frozen=True)
@@ -184,10 +185,13 @@ class AutoStartingProcedure:
         cluster = self.installer.cluster
         services = self.baseline.services or {}
         self.installer.start(cluster.managers)
-        _readmit_workers(cluster, self.installer.rejoined)
+        repairs = self.installer.actions.repairs
+        if workers := _readmit_workers(cluster, self.installer.rejoined):
+            repairs.append(message("{machines:,} had to leave the swarm and join it again", machines=workers))
         # Tasks stopped with the engines. Only the restart policy `any` without a limit is sure to bring them back.
         may_stay_down = (name for name, each in services.items() if each.running and not each.always_restarts)
         if needing_restart := [name for name in may_stay_down if name != PROBE_SERVICE]:  # the monitor restarts that
             cluster.wait_ready()
             restart_services(cluster, needing_restart)
+            repairs.append(message("`docker service update --force` restarted {services:,}", services=needing_restart))
         return runs

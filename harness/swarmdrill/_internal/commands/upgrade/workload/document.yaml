@@ -12,5 +12,5 @@ backup:
 keep: [/srv/backup]
 restore:
   - run: systemctl stop docker.socket docker
-  - run: rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
+  - run: test -d /srv/backup && rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
   - run: systemctl start docker

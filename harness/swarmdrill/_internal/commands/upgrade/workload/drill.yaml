@@ -26,7 +26,7 @@ backup:
 keep: [/srv/backup, /srv/unlock-key]
 restore:
   - run: systemctl stop docker.socket docker
-  - run: rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
+  - run: test -d /srv/backup && rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
   - run: systemctl start docker
   - run: bash unlock
     on: client

@@ -13,6 +13,6 @@ backup:
       cd "$(data-root)" && rm -rf swarm-backup && cp -a swarm swarm-backup
 restore:
   - run: systemctl stop docker.socket docker
-  - run: cd "$(data-root)" && rm -rf swarm && cp -a swarm-backup swarm
+  - run: cd "$(data-root)" && test -d swarm-backup && rm -rf swarm && cp -a swarm-backup swarm
 probes:
   - http: "http://{node}:29999/"
