@@ -10,6 +10,7 @@ from typing import Any
 
 from .damage import damage
 from .engines import detect
+from .file_list import ListRequest, list_files
 from .file_reads import ReadsRequest, watch_reads
 from .gate import serve
 from .gate_protocol import GateRequest
@@ -50,6 +51,8 @@ def main(command: str) -> None:
         reading = read(ReadRequest(_target(fields.pop("target")), **fields), sys.stdout.buffer)
         sys.stdout.buffer.write(b"\n")
         _reply(reading)
+    elif command == "list":
+        _reply(list(list_files(ListRequest(**fields))))
     elif command == "write":
         write(WriteRequest(_target(fields.pop("target")), **fields), _reply)
     elif command == "stamp":

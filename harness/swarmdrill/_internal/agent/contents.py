@@ -154,7 +154,7 @@ class Collector:
 
     def rows_to_sample(self, rows: int, columns: int) -> int:
         """Return how many rows of a table may have their columns hashed one by one."""
-        if self.request.counts_only:
+        if self.request.counts_only or not self.request.prints_rows:
             return 0
         allowance = min(_SAMPLED_VALUES_PER_TABLE, _SAMPLED_VALUES - self._sampled_values)
         rows = min(rows, max(allowance // columns, _FEWEST_SAMPLED_ROWS))
@@ -169,16 +169,18 @@ class Collector:
 
     def _store(self, name: str, records: Iterable[bytes]) -> Table:
         start = self._records.tell()
-        total = 0
+        total = size = 0
         try:
             for block in records:
-                self._records.write(block)
+                size += len(block)
+                if self.request.prints_rows:
+                    self._records.write(block)
                 total += sum(struct.unpack(f"<{len(block) // 8}Q", block)[1::3])
         except Exception:
             self._records.seek(start)
             self._records.truncate()
             raise
-        return Table(name, (self._records.tell() - start) // ROW.size, f"{total % 2**64:016x}")
+        return Table(name, size // ROW.size, f"{total % 2**64:016x}")
 
     def export(self, path: str, blocks: Iterable[bytes]) -> None:
         self.reading.exported_bytes = sum(map(self._records.write, blocks))

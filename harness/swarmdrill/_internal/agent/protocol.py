@@ -6,6 +6,7 @@ says anything about the names of keys.
 
     detect  DetectRequest -> a list of Detected
     read    ReadRequest   -> the ROW records of each table, in the order of `Reading.tables`; a newline; a Reading
+    list    ListRequest   -> the name, size and checksum of each file
     write   WriteRequest  -> a WriteEvent on each line, until SIGTERM
     stamp   StampRequest  -> nothing
     damage  DamageRequest -> a DamageReport
@@ -77,6 +78,7 @@ class ReadRequest:
     target: Target
     contents: bool = False  # fill in `objects`, `tables` and `counters_behind`, and print the rows
     counts_only: bool = False  # with `contents`: count the rows, without hashing or printing them
+    prints_rows: bool = True  # without it, each table still has its digest
     # With `contents`: leave out `dumped`, `levels` and the count of ignored rows. It locks one table at a time.
     quick: bool = False
     integrity: bool = False  # run the engine's own check

@@ -80,6 +80,7 @@ class RestoredQuery:
     outcome: QueryOutcome
     exit_code: int = 0
     assumes_utc: bool = False  # it printed a time without a zone
+    printed_time: str = ""  # for a query with `max_age`
 
 
 class DatabaseAccess(StrEnum):

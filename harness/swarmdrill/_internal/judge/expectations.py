@@ -133,7 +133,11 @@ def _find_query_failure(query: RestoredQuery) -> Reason | None:
         QueryOutcome.NOT_A_NUMBER: message("{query} has a min, but does not print one number", query=name),
         QueryOutcome.BELOW_MINIMUM: message("{query} prints less than its min", query=name),
         QueryOutcome.NOT_A_TIME: message("{query} has a max_age, but does not print one time", query=name),
-        QueryOutcome.TOO_OLD: message("{query} prints a time that is older than its max_age", query=name),
+        QueryOutcome.TOO_OLD: message(
+            "{query} prints {time}, which is older than its max_age",
+            query=name,
+            time=query.printed_time or message("a time"),
+        ),
     }
     if query.outcome not in texts:
         return None

@@ -1,9 +1,11 @@
 """A backup of a simulated production swarm, and the commands with which `verify --drill` restores and reads it."""
 
+import json
 import shutil
 import time
 from pathlib import Path
 from types import SimpleNamespace
+from zlib import crc32
 
 from fakes.simulator.commands.project import Project
 from fakes.simulator.commands.transfers import pack, unpack
@@ -12,6 +14,7 @@ from fakes.simulator.docker.client import Refused
 from fakes.simulator.files import File
 from fakes.simulator.handlers import Command, Handlers
 from fakes.simulator.state_directory import SWARM
+from swarmdrill._internal.agent.file_list import is_ignored
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 
 BACKUP = Path("backup/manager1")
@@ -44,7 +47,7 @@ class RealBackup:
         # No file is older than the lab, and the lab writes no backup of its own.
         handlers.reply(r"find -H .* \| sort -u|awk 'FILENAME .*|\[ ! -e \S+ \] \|\| find .* -delete")
         handlers.add(r"cd / && realpath --zero --canonicalize-missing -- (\S+)", lambda command: command.match[1])
-        handlers.add(r"find -H (\S+) .* NR, total .*", _count_files)
+        handlers.add(r".* -m agent list .*", _list_files)
         handlers.add(r"du --summarize --bytes --dereference-args (\S+) .*", _measure)
         add_image_commands(handlers)
 
@@ -90,10 +93,11 @@ def _measure(command: Command) -> str:
     return str(sum(file.size for file in disk.below(path).values()) if path in disk else 0)
 
 
-def _count_files(command: Command) -> str:
-    disk, path = command.daemon.files, command.match[1]
-    sizes = [file.size for file in disk.below(path).values() if file.size] if path in disk else []
-    return f"{len(sizes)} {sum(sizes)}"
+def _list_files(command: Command) -> str:
+    disk, request = command.daemon.files, json.loads(command.stdin)
+    files = disk.below(request["path"]) if request["path"] in disk else {}
+    listed = [(f"/{name}", file.size, crc32(file.content) * request["checksums"]) for name, file in files.items()]
+    return json.dumps([file for file in listed if file[1] and not is_ignored(file[0], request["ignore"])])
 
 
 def _require_image(command: Command) -> None:

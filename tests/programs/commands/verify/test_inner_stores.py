@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from swarmdrill._internal.commands.verify.drill.data import classify_files_command, count_files_command
+from swarmdrill._internal.agent.file_list import ListRequest, list_files
+from swarmdrill._internal.commands.verify.drill.data import classify_files_command
 from swarmdrill._internal.commands.verify.drill.inner_stores import list_inner_patterns
 from swarmdrill._internal.data.containers import ContainerMount, RunningContainer
 from swarmdrill._internal.request.compose_file import read_compose
@@ -54,4 +55,5 @@ def test_an_inner_store_with_an_entry_is_no_part_of_the_outer_one(tmp_path, root
     mounts = (ContainerMount("bind", str(outer), "/site", True), ContainerMount("bind", str(uploads), "/uploads", True))
     patterns = list_inner_patterns(str(outer), declared, [RunningContainer("1", "manager1", "app_web", "1", 0, mounts)])
     assert run(classify_files_command(str(outer), (), patterns)) == content
-    assert run(count_files_command(str(outer), patterns)) == size
+    sizes = [size for _, size, _ in list_files(ListRequest(str(outer), patterns, checksums=False))]
+    assert f"{len(sizes)} {sum(sizes)}" == size

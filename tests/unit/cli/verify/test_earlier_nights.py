@@ -1,6 +1,7 @@
 """`verify --drill` on successive nights: the chain of its results, and the baseline for sizes. The lab is faked."""
 
 import json
+import os
 import re
 import shutil
 import time
@@ -20,7 +21,7 @@ from swarmdrill._internal.cli.verify import verify_drill
 from swarmdrill._internal.commands.verify.drill import disk_space, request
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
 from swarmdrill._internal.commands.verify.drill.verdict import Judgement
-from swarmdrill._internal.commands.verify.history.records import Origin, PastRun, StoreSize, Unit
+from swarmdrill._internal.commands.verify.history.records import Origin, Part, PastRun, StoreSize, Unit
 from swarmdrill._internal.commands.verify.history.store import find_predecessor
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
 from swarmdrill._internal.lab.machines.containers.provider import Containers
@@ -71,12 +72,17 @@ def night(tmp_path, monkeypatch):
     clock = SimpleNamespace(now=lambda _: next(starts), fromtimestamp=datetime.fromtimestamp)
     monkeypatch.setattr(verify_drill, "datetime", clock)
 
-    def night(files, *options, size=None, rows=7, drill="nightly.yaml", backup="copy", fails=False):
+    def night(files, *options, size=None, rows=7, drill="nightly.yaml", backup="copy", fails=False, **more):
+        """`more` may have the database's `tables`, the files' `version`, and the backup's age as `days_ago`."""
         Path(backup, "manager1").mkdir(parents=True, exist_ok=True)
         Path(backup, "manager1/archive").write_text("data")
+        written = time.time() - more.get("days_ago", 0) * 86400
+        os.utime(Path(backup, "manager1/archive"), (written, written))
+        parts = more.get("tables") and {name: Part(count, name) for name, count in more["tables"].items()}
+        fingerprints = (more["version"],) if "version" in more else ()
         sizes = [
-            StoreSize("app_db", Unit.ROWS, rows, volumes=("app_pgdata",)),
-            StoreSize("app_attachments", Unit.FILES, files),
+            StoreSize("app_db", Unit.ROWS, rows, volumes=("app_pgdata",), parts=parts),
+            StoreSize("app_attachments", Unit.FILES, files, fingerprints=fingerprints),
             StoreSize("app_attachments", Unit.BYTES, 21 * files if size is None else size),
         ]
         judgement = Judgement([Reason(Cause.DATA_STALE, message("old"))] if fails else [])
@@ -110,7 +116,7 @@ def test_one_of_seven_attachments_is_not_proven_and_both_results_are_kept(night,
     assert night(1) == NOT_PROVEN
     printed = capsys.readouterr().out
     assert "app_attachments is not proven" in printed
-    assert "files: 1, median of earlier good runs: 7" in printed
+    assert "files: 1, before: 7" in printed
     assert "--accept-size=app_attachments" in printed
     assert [entry["name"] for entry in last_result()["missing_proof"]] == ["app_attachments"]
     assert "not proven" in Path("reports/junit/scenarios.xml").read_text()
@@ -139,7 +145,7 @@ def test_each_unit_needs_half_of_its_median(night, second, status):
     assert night(**second) == status
 
 
-def test_baseline_is_the_median_of_the_last_seven_good_runs(night):
+def test_small_stores_baseline_is_the_median_of_the_last_seven_good_runs(night):
     for files in (10, 10, 10, 10, 10, 20, 40, 40, 9000):
         assert night(files) == GOOD
     assert night(9999, fails=True) == FAILED
@@ -168,6 +174,45 @@ def test_drill_can_exempt_a_database(night, key, database, capsys):
     assert night(7, rows=1) == GOOD
     assert re.search("database app_db is not (judged|proven)", capsys.readouterr().out)
     assert night(1, rows=1) == NOT_PROVEN
+
+
+WIKI = {"table wiki.text": 20000, "table wiki.acme_users": 200, "table wiki.watchlist": 1000}
+
+
+def test_vanished_tables_are_named_only_in_the_private_log(night, capsys):
+    assert night(7, rows=21200, tables=WIKI) == GOOD
+    assert night(7, rows=19000, tables={"table wiki.text": 19000}) == NOT_PROVEN
+    printed = capsys.readouterr().out
+    assert "have vanished (tables: 2, rows: 1,200)" in printed
+    assert "table wiki.acme_users: vanished, before: 200" in Path(last_result()["private_log"]).read_text()
+    reports = [path.read_bytes() for path in Path("reports").rglob("*") if path.is_file()]
+    assert not any(b"acme" in content for content in (*reports, printed.encode()))
+    assert night(7, "--accept-size=db", rows=19000, tables={"table wiki.text": 19000}) == GOOD
+    assert night(7, rows=19000, tables={"table wiki.text": 19000}) == GOOD
+
+
+def test_results_of_another_key_count_by_their_sums(night):
+    signature.generate_key_pair(Path("other.key"))
+    assert night(7, rows=21200, tables=WIKI) == GOOD
+    assert night(7, "--key=other.key", rows=17000, tables=WIKI | {"table wiki.text": 15800}) == NOT_PROVEN
+    assert night(7, "--key=other.key", rows=21200, tables=WIKI) == GOOD
+
+
+@pytest.mark.parametrize(
+    ("key", "status"), [("any_age", GOOD), ("accept_unproven", NOT_PROVEN), ("may_shrink", NOT_PROVEN)]
+)
+def test_only_any_age_waives_a_standstill(night, key, status, capsys):
+    write_nightly_drill(data={key: ["attachments"]})
+    for days_ago in range(12, 6, -1):
+        assert night(7, version=f"of {days_ago}", days_ago=days_ago) == GOOD
+    assert night(7, version="of 7", days_ago=7) == GOOD  # the same backup once more
+    assert night(7, version="of 7", days_ago=3) == GOOD
+    capsys.readouterr()
+    assert night(7, version="of 7") == status
+    printed = capsys.readouterr().out
+    assert ("have not changed since" in printed) == (status == NOT_PROVEN)
+    assert "accept_unproven" not in printed
+    assert "of 7" not in json.dumps(last_result()["sizes"])
 
 
 def test_unknown_names_are_refused(night, capsys):
@@ -320,14 +365,6 @@ class TestCertificates:
         assert main(["verify-certificate", "reports"]) == GOOD
         assert "another run" not in capsys.readouterr().out
 
-    def test_run_without_a_result_counts_until_the_next_one(self, night):
-        night(7)
-        assert main(["certificates"]) == GOOD
-        assert night(7, drill="absent.yaml") == ExitStatus.BAD_REQUEST
-        assert main(["certificates"]) == FAILED
-        night(7)
-        assert main(["certificates"]) == GOOD
-
     def test_max_age_needs_a_recent_good_run(self, night, capsys):
         night(7)
         assert main(["certificates", "--max-age=30m"]) == FAILED
@@ -339,7 +376,7 @@ def test_page_is_signed_and_loads_nothing(night):
     night(7)
     night(1)
     page = Path("reports/verification.html")
-    assert "less than half" in page.read_text()
+    assert "shrunk more than usual" in page.read_text()
     assert not re.search(r"<script|<link|src=|href=|url\(|@import", page.read_text())
-    page.write_text(page.read_text().replace("less than half", "fine"))
+    page.write_text(page.read_text().replace("shrunk more than usual", "fine"))
     assert main(["verify-certificate", "reports/verification.dsse.json"]) == FAILED

@@ -14,6 +14,7 @@ from pathlib import Path
 from pydantic import TypeAdapter
 
 from swarmdrill._internal.agent import protocol
+from swarmdrill._internal.agent.file_list import ListRequest
 from swarmdrill._internal.agent.file_reads import ReadsRequest
 from swarmdrill._internal.agent.gate_protocol import GateRequest
 from swarmdrill._internal.base.messages import message
@@ -61,6 +62,13 @@ def detect(machine: Machine, request: protocol.DetectRequest) -> list[protocol.D
     _install(machine)
     reply = machine.shell.quietly(_command_line("detect"), json.dumps(asdict(request)), timeout=READ_SECONDS)
     return parse_reply(list[protocol.Detected], reply)
+
+
+def list_files(machine: Machine, request: ListRequest) -> list[tuple[str, int, int]]:
+    """Return the name, size and checksum of each file in a store. Raises LabBroken."""
+    _install(machine)
+    reply = machine.shell.quietly(_command_line("list"), json.dumps(asdict(request)), timeout=READ_SECONDS)
+    return [(name, size, checksum) for name, size, checksum in json.loads(reply)]
 
 
 def read(machine: Machine, request: protocol.ReadRequest, rows_file: Path) -> protocol.Reading:

@@ -82,6 +82,10 @@ class Gates:
     def unwatched(self) -> list[Machine]:
         return [each for each in self._machines if each.name not in self._gates]
 
+    @property
+    def are_any_open(self) -> bool:
+        return len(self.unwatched) < len(self._machines)
+
     def opened_at(self, machine: str) -> float:
         """Return when a gate first answered, by its machine's clock."""
         return self._first_times.get(machine, math.inf)

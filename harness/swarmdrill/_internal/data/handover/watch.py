@@ -3,7 +3,7 @@
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -262,19 +262,26 @@ def watching_restore(reader: DataReader, machines: Sequence[Machine], *, sees_st
         sorted(reader.servers),
         sorted(reader.jobs),
     )
-    finished = threading.Event()
     with closing(Gates(machines, request)) as gates:
         watch = RestoreWatch(reader, gates, sees_steps=sees_steps)
         watch.read_between_steps()
+        with polling_gates(gates, watch.poll, pace):
+            yield watch
 
-        def follow() -> None:
-            with closing(gates):  # after an error, nothing may stay held
-                while len(gates.unwatched) < len(machines) and not finished.wait(_POLL_SECONDS * pace):
-                    watch.poll()
 
-        with in_background(follow) as following:
-            try:
-                yield watch
-            finally:
-                finished.set()
-        following.result()
+@contextmanager
+def polling_gates(gates: Gates, poll: Callable[[], None], pace: float) -> Iterator[None]:
+    """Call `poll` in a thread during the block, for as long as any gate is open."""
+    finished = threading.Event()
+
+    def follow() -> None:
+        with closing(gates):  # after an error, nothing may stay held
+            while gates.are_any_open and not finished.wait(_POLL_SECONDS * pace):
+                poll()
+
+    with in_background(follow) as following:
+        try:
+            yield
+        finally:
+            finished.set()
+    following.result()

@@ -312,9 +312,26 @@ def test_waiver_covers_only_the_age(check):
     assert check(data, {"shop.sql": (30, CUT)}).status == FAILED
 
 
-def test_accepted_store_needs_no_evidence(check):
+def test_accept_unproven_is_neither_offered_for_age_nor_waives_it(check):
     result = check({"volumes": ["uploads"], "accept_unproven": ["uploads"]}, FRESH_DUMP)
-    assert (result.status, result.needs_lab, result.days) == (GOOD, True, None)
+    assert (result.status, result.needs_lab, result.days) == (NOT_PROVEN, False, None)
+    assert [missing.accept_as for missing in result.verdict.report.missing_proof] == [()]
+    files = {"uploads-2027-01-04.tar.gz": 0, "uploads-2026-11-25.tar.gz": 40}
+    data = volume("uploads-*") | {"accept_unproven": ["uploads"]}
+    assert check(data, files, opened=["uploads-2026-11-25.tar.gz"]).status == NOT_PROVEN
+
+
+def test_lines_for_a_database_pass_a_backup_of_an_idle_weekend(check):
+    advice = check({"databases": ["db"]}, FRESH_DUMP).advice
+    assert 'db: "shop-*.sql.gz"' in advice
+    assert "max_age" not in advice
+    assert check(database("shop-*.sql.gz"), FRESH_DUMP, row_days=2.4).status == GOOD
+
+
+def test_lines_for_a_repository_beside_other_files_name_its_snapshots(check):
+    files = restic("repo", 0, 1) | {"repo-check.tar.gz": (0, gzip.compress(b"log"))}
+    assert 'db: "snapshots/*"' in check({"databases": ["db"]}, restic("repo", 0, 1)).advice
+    assert "snapshots/*" in check({"databases": ["db"]}, files).advice
 
 
 @pytest.mark.parametrize("pattern", ["blog-*", "retired"])

@@ -59,8 +59,8 @@ def test_whole_dump_does_not_hide_an_earlier_cut_one_in_the_same_file(is_unfinis
     assert is_unfinished(MYSQL + MYSQL + MYSQL_END)
 
 
-SESSION = b"\n/*!40014 SET @OLD_UNIQUE_CHECKS=@@UNIQUE_CHECKS, UNIQUE_CHECKS=0 */;\n"
-SESSION_END = b"/*!40014 SET UNIQUE_CHECKS=@OLD_UNIQUE_CHECKS */;\n"
+SESSION = b"\n/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_AUTO_VALUE_ON_ZERO' */;\n"
+SESSION_END = b"/*!40101 SET SQL_MODE=@OLD_SQL_MODE */;\n"
 LOCK, UNLOCK = b"LOCK TABLES `orders` WRITE;\n", b"UNLOCK TABLES;\n"
 NO_KEYS, KEYS = b"/*!40000 ALTER TABLE `orders` DISABLE KEYS */;\n", b"/*!40000 ALTER TABLE `orders` ENABLE KEYS */;\n"
 
@@ -79,6 +79,13 @@ def test_forced_dump_that_lost_its_connection_is_unfinished(is_unfinished, monke
     assert not is_unfinished(head + table + table + tail)
     assert is_unfinished(head + table + start + ROWS + tail)
     assert is_unfinished(head + start + ROWS + table + tail)
+    assert is_unfinished(head + table)
+
+
+def test_data_only_dump_of_mariadb_11_need_not_restore_unique_checks(is_unfinished):
+    head = MARIADB[:110] + b"\n/*!40014 SET @OLD_UNIQUE_CHECKS=@@UNIQUE_CHECKS, UNIQUE_CHECKS=0 */;" + SESSION
+    table = LOCK + NO_KEYS + ROWS + KEYS + UNLOCK
+    assert not is_unfinished(head + table + SESSION_END + MYSQL_END)
     assert is_unfinished(head + table)
 
 

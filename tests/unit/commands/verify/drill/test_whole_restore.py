@@ -358,7 +358,7 @@ def test_databases_are_checked_and_only_counted(verify, listed, has_rows, readin
     restore = [*RESTORE, {"run": "add-order"}] if has_rows else RESTORE
     assert verify.run(data=FILES_ONLY | {"databases": listed}, restore=restore) == result
     assert any(request.try_write for request in database.requests) is bool(listed)
-    assert all(request.counts_only for request in database.requests)
+    assert all(request.counts_only or not request.prints_rows for request in database.requests)
     assert "confidential" not in json.dumps([verify.report, verify.project.read_report("observations.json")])
 
 

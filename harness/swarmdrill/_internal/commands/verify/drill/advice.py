@@ -15,6 +15,10 @@ _ADVICE = {
     Cause.STEP_FAILED: message("Read the step's output in the private log. Pass real passwords with --env."),
     Cause.NOTHING_BACKED_UP: message("Check that the backup job runs, and that this is a copy of its destination."),
     Cause.STALE_BACKUP: message("Check that the backup job runs, and that this is a copy of its destination."),
+    Cause.DATA_STALE: message(
+        "Check that each backup writes a new archive or dump, and that the restore picks the newest. If nobody has "
+        "written since then, as over a weekend, replace the query with a pattern under data.backup_files."
+    ),
     Cause.DATA_EMPTY: message(
         "Check that the backup has this data, and that the restore puts it on the node where its service runs."
     ),

@@ -26,8 +26,7 @@ from swarmdrill._internal.commands.verify.drill.backup_files import (
 from swarmdrill._internal.commands.verify.drill.dated_stores import DatedStore, describe_swarm_state, list_dated_stores
 from swarmdrill._internal.commands.verify.drill.suggestions import FileGroup, PatternAdvisor, group_files
 from swarmdrill._internal.commands.verify.drill.unnamed_files import UnnamedFiles
-from swarmdrill._internal.judge.proof import MissingProof, list_refusals
-from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
+from swarmdrill._internal.judge.proof import MissingProof, merge_missing
 from swarmdrill._internal.request.declared import DeclaredData
 
 _RUN_SECONDS = 6 * 3600
@@ -67,7 +66,6 @@ class AgeCheck:
         restores_state: bool,
     ) -> None:
         self._declared, self._limit, self._restores_state = declared, limit, restores_state
-        self._rule = read_proof_rule(declared)
         # A job that fails can leave an empty file, which is no evidence of any age.
         empty_files = [file for file in files if file.is_empty and not file.is_excluded]
         files = [file for file in files if not file.is_empty]
@@ -141,7 +139,7 @@ class AgeCheck:
     @property
     def lacks_evidence(self) -> bool:
         """Whether no restore could prove the age of some store, so that a lab would be in vain."""
-        return bool(list_refusals(self._rule.apply(self._find_missing_evidence())))
+        return bool(self._find_missing_evidence())
 
     def warn_of_unmatched_patterns(self) -> list[Message]:
         """Name the patterns without a match. Only a restore can tell a missing file from a mistake in the drill."""
@@ -175,7 +173,7 @@ class AgeCheck:
         report.add(self._unnamed.check_dumps(trace))
         of_unnamed = self._check_unnamed_ages(trace)
         report.add(of_unnamed)
-        report.missing_proof = [*self._rule.apply(report.missing_proof)]
+        report.missing_proof = [*merge_missing(report.missing_proof)]
         oldest = min([self._newest_time, *report.times])
         is_too_old = self._limit is not None and oldest < self._limit.oldest_allowed  # whatever the unknown ages are
         has_age = bool(self._newest_time) and (is_too_old or (is_age_known and not of_unnamed.missing_proof))

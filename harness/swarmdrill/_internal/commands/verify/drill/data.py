@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.verify.drill.ages import format_time
 from swarmdrill._internal.commands.verify.drill.fresh import FreshDeployment
 from swarmdrill._internal.commands.verify.drill.inner_stores import list_inner_patterns
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
@@ -115,12 +116,6 @@ def newest_file_command(path: str, before: float, ignored: Sequence[str]) -> str
     """Return a command that prints the newest modification time up to `before`, or nothing if no file has one."""
     times = f"{_find_files_command(path, ignored)} ! -newermt @{before:.3f} -printf '%Ts\\n' 2>/dev/null"
     return f"{times} | awk '$1 > newest + 0 {{ newest = $1 }} END {{ print newest }}'"
-
-
-def count_files_command(path: str, ignored: Sequence[str]) -> str:
-    """Return a command that prints the number of files with content, and their total size in bytes."""
-    sizes = f"{_find_files_command(path, ignored)} -printf '%s\\n' 2>/dev/null"
-    return f"""{sizes} | awk '{{ total += $1 }} END {{ printf "%.0f %.0f", NR, total }}'"""
 
 
 def classify_files_command(
@@ -329,10 +324,13 @@ class DataReader:
                 exit_code, output, error = self._execute_query(name, query, task)
                 outcome = judge_error(error) if exit_code else self._judge_output(query, name, output)
                 assumes_utc = not exit_code and lacks_time_zone(query, output)
-                result = RestoredQuery(name, service, task.machine, outcome, exit_code, assumes_utc)
-                self._query_results[number, task.id] = result
+                printed_time = ""
                 if query.max_age is not None and outcome in _DATED_OUTCOMES and (moment := read_time(output)):
                     self._query_times[name, task.machine] = max(0.0, _to_unix_time(moment))
+                    printed_time = format_time(self._query_times[name, task.machine])
+                    self._log.concealer.declare_public(printed_time)
+                result = RestoredQuery(name, service, task.machine, outcome, exit_code, assumes_utc, printed_time)
+                self._query_results[number, task.id] = result
             yield result
 
     def _judge_output(self, query: Query, name: str, output: str) -> QueryOutcome:

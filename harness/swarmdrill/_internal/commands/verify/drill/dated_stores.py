@@ -32,8 +32,8 @@ class DatedStore:
     is_waived: bool = False
 
     def report_unproven(self, why: Message, next_step: Message) -> MissingProof:
-        accept_as = () if self.entry == SWARM_STATE else self.keys  # `data.accept_unproven` takes only data
-        return MissingProof(self.name, why, next_step, accept_as)
+        """`data.accept_unproven` cannot accept it, since that would also waive every other proof of the store."""
+        return MissingProof(self.name, why, next_step)
 
     @property
     def lacks_evidence(self) -> bool:

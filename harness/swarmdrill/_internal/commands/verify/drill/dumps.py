@@ -23,8 +23,9 @@ _OVERLAP_BYTES = 512  # more than the length of any marker
 # The lines with which each tool opens and closes the parts of a dump. A group KIND is closed by KIND_end.
 _MYSQL_MARKERS = re.compile(
     rb"\n(?:-- (?:(?P<dump>(?:MySQL|MariaDB) dump \d)|(?P<dump_end>Dump completed))"
-    # `--skip-comments` omits those, but still saves and restores the session's settings.
-    rb"|/\*!40014 SET (?:(?P<session>@OLD_UNIQUE_CHECKS=)|(?P<session_end>UNIQUE_CHECKS=@OLD))"
+    # `--skip-comments` omits those, but still saves and restores the session's settings. MariaDB 11 does not restore
+    # UNIQUE_CHECKS after --no-create-info, whereas SQL_MODE is always paired.
+    rb"|/\*!40101 SET (?:(?P<session>@OLD_SQL_MODE=)|(?P<session_end>SQL_MODE=@OLD))"
     # With `--force`, a dump that loses its connection writes its last lines, but does not finish the table.
     rb"|(?P<lock>LOCK TABLES [^\n]{1,300} WRITE;)|(?P<lock_end>UNLOCK TABLES;)"
     rb"|/\*!40000 ALTER TABLE [^\n]{1,300} (?:(?P<keys>DISABLE)|(?P<keys_end>ENABLE)) KEYS)"

@@ -7,7 +7,7 @@ to the private log, whose `concealer` hides all but swarmdrill's own text and th
 import time
 import traceback
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -23,11 +23,13 @@ from swarmdrill._internal.commands.verify.drill.damage import with_earlier_damag
 from swarmdrill._internal.commands.verify.drill.data import NewestFile, watch_removed_containers
 from swarmdrill._internal.commands.verify.drill.deployment import EmptiedLab, deploy_and_empty
 from swarmdrill._internal.commands.verify.drill.disk_space import watching_disk_space
+from swarmdrill._internal.commands.verify.drill.early_readings import reading_before_starts
 from swarmdrill._internal.commands.verify.drill.images import ImageSupplier
 from swarmdrill._internal.commands.verify.drill.next_start import add_next_start
 from swarmdrill._internal.commands.verify.drill.observer import RealBackupObserver
 from swarmdrill._internal.commands.verify.drill.opened_files import OpenWatch
 from swarmdrill._internal.commands.verify.drill.placeholders import blame_placeholders
+from swarmdrill._internal.commands.verify.drill.readings import StoreReader
 from swarmdrill._internal.commands.verify.drill.request import (
     RealBackupRequest,
 )
@@ -94,17 +96,18 @@ def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Ma
     log = request.private_log
     is_interrupted = False
     try:
-        with watching_disk_space(request.storage, partial(_kill_machines, cluster)):  # kill them if the disk fills up
+        # The machines are killed if the disk fills up.
+        with watching_disk_space(request.storage, partial(_kill_machines, cluster)), ExitStack() as gates:
             if request.starts_bare:
                 roles = machines.create_empty_machines(request, cluster, client)
                 log.start_diverting()  # from here on, text that may come from the backup goes to the private log
                 outcome.notes += machines.provision_machines(request, roles)
-                _restore_and_judge(request, roles, outcome, emptied=None)
+                _restore_and_judge(request, roles, outcome, None, gates)
             else:
                 log.start_diverting()  # the deployment already gets the real secrets
                 emptied = deploy_and_empty(request, cluster, client)
                 outcome.notes += emptied.notes
-                _restore_and_judge(request, emptied.roles, outcome, emptied)
+                _restore_and_judge(request, emptied.roles, outcome, emptied, gates)
     except KeyboardInterrupt:
         is_interrupted = True  # raised again below, outside this handler
     except Exception as problem:
@@ -129,9 +132,16 @@ def _kill_machines(cluster: Cluster) -> None:
 
 
 def _restore_and_judge(
-    request: RealBackupRequest, roles: MachineRoles, outcome: RealBackupOutcome, emptied: EmptiedLab | None
+    request: RealBackupRequest,
+    roles: MachineRoles,
+    outcome: RealBackupOutcome,
+    emptied: EmptiedLab | None,
+    gates: ExitStack,
 ) -> None:
-    """Put the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
+    """Put the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`.
+
+    `gates` holds starting tasks for a reading, until it is closed.
+    """
     cluster = roles.cluster
     drill = request.drill.spec  # the parsed drill.yaml; `request.drill` also knows where it was loaded from
     concealer = request.private_log.concealer
@@ -144,12 +154,15 @@ def _restore_and_judge(
     open_watch = OpenWatch(request.watched_files, roles)
     open_watch.start(supplied.targets)
     raft_starts = RaftStarts.from_current_logs(cluster)
+    store_reader = StoreReader(declared, cluster)
+    early_readings = gates.enter_context(reading_before_starts(store_reader))
     restore_began = time.time()
     images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)  # gives the nodes their images
     shortener = IntervalShortener(on_shortened=concealer.declare_public)
     with images.running(), trace.phase("restore"):
         step_runs = _run_restore_steps(request, roles, outcome.notes, shortener)
         outcome.restore_seconds = time.time() - restore_began
+    early_readings.have_steps_ended = True
     step_findings = [*check_steps(step_runs)]
     outcome.judgement = Judgement(step_findings)  # provisional: stands only if the lab fails before the end
     outcome.is_hindered_by_mount = supplied.has_hindered(step_runs)
@@ -165,12 +178,13 @@ def _restore_and_judge(
         observer = RealBackupObserver(request, roles, images, copy_began, emptied.fresh if emptied else None)
         checkpoint = _check_restored_swarm(observer, drill.judge.stable_for, shortener)
         outcome.recovery_seconds = None if checkpoint.assess().problems else time.time() - restore_began
+        gates.close()
         outcome.query_times = observer.data.query_times
         with suppress(LabBroken):  # a measurement must not cost the verdict
             outcome.restored_bytes = observer.data.measure_bytes()
             outcome.newest_files = observer.data.find_newest_files()
         if not without_warnings(checkpoint.assess().failures):
-            size_reader = SizeReader(declared, cluster, request.private_log)
+            size_reader = SizeReader(store_reader, early_readings, request.private_log)
             outcome.sizes = size_reader.read(observer.data.copies, images.stand_ins)
         if not checkpoint.assess().problems:
             checkpoint = add_next_start(checkpoint, observer, declared, request.private_log)

@@ -1,128 +1,139 @@
-"""Measure the restored data for later runs: a database by its rows, and any other store by its files and bytes."""
+"""Measure the restored data for later runs: a database by its tables, and any other store by its files and bytes."""
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from fnmatch import fnmatchcase
+from dataclasses import dataclass, field
 
-from swarmdrill._internal.agent.protocol import Reading, ReadRequest
+from swarmdrill._internal.agent.file_list import is_ignored
+from swarmdrill._internal.agent.protocol import Table
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.commands.verify.drill.data import count_files_command, listed_mounts
+from swarmdrill._internal.commands.verify.drill.early_readings import EarlyReadings, count_bytes
 from swarmdrill._internal.commands.verify.drill.inner_stores import list_inner_patterns
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
-from swarmdrill._internal.commands.verify.history.records import StoreSize, Unit
-from swarmdrill._internal.data.containers import ContainerMount, RunningContainer, all_containers
-from swarmdrill._internal.data.databases import remote
-from swarmdrill._internal.data.databases.discovery import FoundDatabase, find_databases, mount_holding
-from swarmdrill._internal.data.nodes import READ_SECONDS
-from swarmdrill._internal.judge.data_model import ON_SHARE
-from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.request.declared import DeclaredData, Mount
+from swarmdrill._internal.commands.verify.drill.readings import Copy, ListedFile, Place, StoreReader, fingerprint
+from swarmdrill._internal.commands.verify.drill.suggestions import derive_pattern
+from swarmdrill._internal.commands.verify.history.records import Part, StoreSize, Unit
+from swarmdrill._internal.data.containers import RunningContainer, all_containers
+from swarmdrill._internal.data.databases.discovery import FoundDatabase
 
-_Copy = tuple[str, str]  # a store's name and location
+_LEAST_EARLY_SHARE = 0.5  # of a store's final bytes. With less, the restore had not yet put its files back.
+
+
+@dataclass
+class _Database:
+    """The readings of a database's copies. `early_files` are its own files before its server opened them."""
+
+    has_tables: bool
+    is_unread: bool = False
+    volumes: set[str] = field(default_factory=set)
+    tables: list[Table] = field(default_factory=list)
+    digests: list[Table] = field(default_factory=list)  # the same tables, if possible before the application ran
+    early_files: list[ListedFile] = field(default_factory=list)
+
+    def as_size(self, name: str) -> StoreSize:
+        volumes = tuple(sorted(self.volumes))
+        if self.is_unread:
+            return StoreSize(name, Unit.ROWS, None, volumes)
+        parts = group_tables(self.tables, self.digests)
+        fingerprints = [fingerprint((table.name, table.digest) for table in self.digests)]
+        if self.early_files:
+            fingerprints.append(fingerprint(self.early_files))
+        rows = sum(part.rows for part in parts.values())
+        return StoreSize(
+            name, Unit.ROWS, rows, volumes, parts=parts, has_tables=self.has_tables, fingerprints=tuple(fingerprints)
+        )
+
+
+def group_tables(counted: Sequence[Table], hashed: Sequence[Table]) -> dict[str, Part]:
+    """Return the parts by name. Tables whose names differ only in a date are one part, because they are rotated."""
+    rows, digests = defaultdict[str, int](int), defaultdict[str, list[str]](list)
+    for table in counted:
+        rows[derive_pattern(table.name)] += table.rows
+    for table in hashed:
+        digests[derive_pattern(table.name)].append(table.digest)
+    return {name: Part(count, fingerprint(digests[name])) for name, count in rows.items()}
 
 
 class SizeReader:
-    """Measures every listed store and database, without what `ignore` names. Only numbers leave the nodes."""
+    """Measures every listed store and database once the application runs, without what `ignore` names."""
 
-    def __init__(self, declared: DeclaredData, cluster: Cluster, log: PrivateLog) -> None:
-        self._declared, self._cluster, self._log = declared, cluster, log
-        self._mounts = _list_measured_mounts(declared)
-        self._database_files: dict[_Copy, list[str]] = defaultdict(list)  # as patterns within the store
+    def __init__(self, reader: StoreReader, early: EarlyReadings, log: PrivateLog) -> None:
+        self._reader, self._early, self._log = reader, early, log
+        self._database_files: dict[Copy, list[str]] = defaultdict(list)  # as patterns within the store
 
-    def read(self, found: Mapping[_Copy, tuple[str, str]], placeholder_services: Collection[str]) -> list[StoreSize]:
-        """Return the sizes. Raises LabBroken.
+    def read(self, found: Mapping[Copy, Place], placeholder_services: Collection[str]) -> list[StoreSize]:
+        """Return the sizes, which are not yet sealed. Raises LabBroken.
 
-        `found` has the machine and path of the copies that are already known, among them those that no task mounts.
+        `found` has the copies that are already known, among them those that no task mounts.
         """
         with trace.hiding_command_output(), trace.polling():
-            tasks = [task for task in all_containers(self._cluster) if task.service not in placeholder_services]
-            databases = self._count_rows(tasks)  # first, because it finds the files that are not counted
-            return [*databases, *self._count_files({**self._locate_copies(tasks), **found}, tasks)]
+            tasks = [task for task in all_containers(self._reader.cluster) if task.service not in placeholder_services]
+            places = {**self._reader.locate_copies(tasks), **found}
+            databases: dict[str, _Database] = {}
+            for database in self._reader.find_databases(tasks):  # first, since their files are not counted
+                self._add_database(database, databases, places)
+            sizes = [database.as_size(name) for name, database in databases.items()]
+            return [*sizes, *self._measure_files(places, tasks)]
 
-    def _count_rows(self, tasks: Sequence[RunningContainer]) -> list[StoreSize]:
-        sizes: dict[str, StoreSize] = {}
-        for database in find_databases(self._declared, self._cluster, tasks):
-            if database.sqlite and not database.is_listed:  # one file among the others of its volume
-                continue
-            reading = self._read_database(database)
-            files = [] if reading.problem else [*self._locate_files(database.task, reading.files)]
-            if not files and not database.is_listed:
-                continue
-            for copy, pattern in files:
-                self._database_files[copy].append(pattern)
-            so_far = sizes.get(database.name) or StoreSize(database.name, Unit.ROWS, 0)
-            rows = sum(table.rows for table in reading.tables)
-            total = None if reading.problem or so_far.amount is None else so_far.amount + rows
-            volumes = () if database.sqlite else sorted({*so_far.volumes, *(store for (store, _), _ in files)})
-            sizes[database.name] = StoreSize(database.name, Unit.ROWS, total, tuple(volumes))
-        return [*sizes.values()]
-
-    def _read_database(self, database: FoundDatabase) -> Reading:
-        """Count each table's rows with a query. A server's own statistics are empty or stale after a restore."""
-        request = ReadRequest(database.target(database.task.id, {}), contents=True, counts_only=True)
-        reply_file = self._cluster.lab.directory / "databases" / "reply"
-        reading = remote.read(self._cluster.machine(database.task.machine), request, reply_file)
-        reply_file.unlink(missing_ok=True)
+    def _add_database(
+        self, found: FoundDatabase, databases: dict[str, _Database], places: Mapping[Copy, Place]
+    ) -> None:
+        was_read_early = self._early.has_tables(found.key)
+        reading = self._reader.read_database(found, with_digests=not was_read_early)
         lines = [reading.detail, *(f"{table.name}: {table.rows}" for table in reading.tables)]
-        self._log.write(f"rows of {database.name} on {database.task.machine}", "\n".join(filter(None, lines)))
-        return reading
+        self._log.write(f"rows of {found.name} on {found.task.machine}", "\n".join(filter(None, lines)))
+        patterns = defaultdict[Copy, list[str]](list)
+        for copy, pattern in self._reader.locate_files(found.task, () if reading.problem else reading.files):
+            patterns[copy].append(pattern)
+        if not patterns and not found.is_listed:
+            return
+        database = databases.setdefault(found.name, _Database(has_tables=found.engine != "redis"))
+        digests = self._early.find_tables(found.key, reading) if was_read_early else reading.tables
+        if digests is None:
+            digests = self._reader.read_database(found, with_digests=True).tables
+        database.is_unread |= bool(reading.problem)
+        database.tables += reading.tables
+        database.digests += digests
+        for copy, own in patterns.items():
+            self._database_files[copy] += own
+            database.volumes |= set() if found.sqlite else {copy[0]}
+            if self._early.files[copy]:
+                final = _select(self._reader.list_files(places[copy], (), with_checksums=False), own, matching=True)
+                database.early_files += self._find_early_files(copy, final, own, matching=True) or ()
 
-    def _locate_files(self, task: RunningContainer, patterns: Sequence[str]) -> Iterator[tuple[_Copy, str]]:
-        """Turn patterns of paths in a container into patterns within the measured stores."""
-        for copy, mount in self._list_copies(task):
-            for pattern in patterns:
-                if fnmatchcase(mount.target, pattern) or fnmatchcase(mount.target, f"{pattern}/*"):
-                    yield copy, "/*"
-                elif mount_holding(task, pattern) == mount:
-                    yield copy, pattern.removeprefix(mount.target)
+    def _find_early_files(
+        self, copy: Copy, final: Sequence[ListedFile], patterns: Sequence[str], *, matching: bool
+    ) -> list[ListedFile] | None:
+        """Return the last reading of these files before a task started, if the restore had put them back by then."""
+        readings = self._early.files[copy]
+        files = _select(readings[-1], patterns, matching=matching) if readings else []
+        return files if files and count_bytes(files) >= _LEAST_EARLY_SHARE * count_bytes(final) else None
 
-    def _list_copies(self, task: RunningContainer) -> Iterator[tuple[_Copy, ContainerMount]]:
-        for store in self._mounts:
-            for mount in task.mounts:
-                if (store.service, store.target) == (task.service, mount.target):
-                    location = ON_SHARE if self._declared.shared_path_of(mount.source) else task.machine
-                    yield (store.name, location), mount
-
-    def _locate_copies(self, tasks: Sequence[RunningContainer]) -> dict[_Copy, tuple[str, str]]:
-        paths = {}
-        for task in tasks:
-            for copy, mount in self._list_copies(task):
-                path = mount.source
-                if mount.kind == "volume":
-                    path = f"{self._cluster.machine(task.machine).data_root()}/volumes/{mount.source}/_data"
-                paths[copy] = (task.machine, path)
-        return paths
-
-    def _count_files(
-        self, copies: Mapping[_Copy, tuple[str, str]], tasks: Sequence[RunningContainer]
-    ) -> Iterator[StoreSize]:
+    def _measure_files(self, places: Mapping[Copy, Place], tasks: Sequence[RunningContainer]) -> Iterator[StoreSize]:
         """Measure each store as a whole, and once more without its inner stores, whose files could hide a loss."""
-        files, sizes = Counter[str](), Counter[str]()
+        counted, hashed = defaultdict[str, list[ListedFile]](list), defaultdict[str, list[ListedFile]](list)
         outer_stores: dict[str, tuple[str, ...]] = {}  # by the name of the measure of their own files
-        for (store, location), (machine, path) in copies.items():
-            ignored = [*self._declared.data.ignore, *self._database_files[store, location]]
-            measures = {store: ignored}
-            if inner := list_inner_patterns(path, self._declared, tasks):
+        for copy, place in places.items():
+            store, ignored = copy[0], self._database_files[copy]
+            files = self._reader.list_files(place, ignored, with_checksums=not self._early.files[copy])
+            with_checksums = self._find_early_files(copy, files, ignored, matching=False) if files else []
+            if with_checksums is None:
+                has_checksums = not self._early.files[copy]
+                with_checksums = (
+                    files if has_checksums else self._reader.list_files(place, ignored, with_checksums=True)
+                )
+            counted[store] += files
+            hashed[store] += with_checksums
+            if inner := list_inner_patterns(place[1], self._reader.declared, tasks):
                 name = f"{store} (own files)"
-                measures[name], outer_stores[name] = [*ignored, *inner], (store,)
-            for name, patterns in measures.items():
-                command = count_files_command(path, patterns)
-                count, size = self._cluster.machine(machine).shell.quietly(command, timeout=READ_SECONDS).split()
-                files[name] += int(count)
-                sizes[name] += int(size)
-        for name in sorted(files):
-            yield StoreSize(name, Unit.FILES, files[name], outer_stores.get(name, ()))
-            yield StoreSize(name, Unit.BYTES, sizes[name], outer_stores.get(name, ()))
+                outer_stores[name] = (store,)
+                counted[name] += _select(files, inner, matching=False)
+                hashed[name] += _select(with_checksums, inner, matching=False)
+        for name, files in sorted(counted.items()):
+            volumes = outer_stores.get(name, ())
+            yield StoreSize(name, Unit.FILES, len(files), volumes, fingerprints=(fingerprint(hashed[name]),))
+            yield StoreSize(name, Unit.BYTES, count_bytes(files), volumes)
 
 
-def _list_measured_mounts(declared: DeclaredData) -> list[Mount]:
-    """Return the mounts of the listed stores, and of those that only a query checks."""
-    mounts = listed_mounts(declared)
-    for query in declared.data.queries:
-        services, named = declared.resolve_services(query.service), declared.stores_for_query(query)
-        for mount in declared.mounts:
-            is_checked = mount.name in named if named else not mount.read_only
-            is_data = not mount.unsupported_reason and mount.name not in declared.excluded_stores
-            if mount.service in services and is_checked and is_data:
-                mounts.append(mount)
-    return [*dict.fromkeys(mounts)]
+def _select(files: Sequence[ListedFile], patterns: Sequence[str], *, matching: bool) -> list[ListedFile]:
+    return [file for file in files if is_ignored(file.name, patterns) == matching]

@@ -108,7 +108,7 @@ class PatternAdvisor:
         missing = [store.report_unproven(why, self._advise_on_database(store)) for store in stores if store.is_database]
         if volumes := [store for store in stores if not store.is_database]:
             advice = message(
-                "Name the backup's files with `backup_files: {lines}` under `data`, or add a query with max_age. "
+                "Name the backup's files with `backup_files: {lines}` under `data`. "
                 "To check all but the age, write `any_age: [{names}]` there.",
                 lines="{" + ", ".join(map(self._suggest_line, volumes)) + "}",
                 names=", ".join(quote_key(store.entry) for store in volumes),
@@ -119,10 +119,9 @@ class PatternAdvisor:
 
     def _advise_on_database(self, store: DatedStore) -> Message:
         return message(
-            "Add `{query}` to data.queries, with a command that prints the time of the newest row. "
-            "If the database can be idle or has no times, add `{line}` to data.backup_files, and a query with min. "
-            "To check all but the age, add {name} to data.any_age.",
-            query=f"{{service: {quote_key(store.entry)}, exec: COMMAND, max_age: 26h}}",
+            "Add `{line}` to data.backup_files, and `{query}` to data.queries, with a command that counts the rows of "
+            "a main table. To check all but the age, add {name} to data.any_age.",
+            query=f"{{service: {quote_key(store.entry)}, exec: COMMAND, min: NUMBER}}",
             line=self._suggest_line(store),
             name=store.entry,
         )
@@ -135,7 +134,7 @@ class PatternAdvisor:
         return format_line(store.entry, pattern)
 
     def _choose(self, store: DatedStore) -> FileGroup | None:
-        """Return the newest group that is named after the store, or else its newest dump, or else the only group."""
+        """Return the newest group that is named after the store, its newest dump, or the only repository or group."""
         dumps = [group for group in self._candidates if group.is_dump]
         others = [group for group in self._candidates if not group.is_dump]
         fitting = dumps if store.is_database and dumps else others
@@ -143,6 +142,8 @@ class PatternAdvisor:
         for word in (name, name.partition("_")[2]):  # with and without a stack's prefix
             if named := [group for group in fitting if word and word in group.pattern.casefold()]:
                 return named[0]
+        if fitting is others:  # beside a repository, there is at least its `config`
+            fitting = [group for group in others if group.newest.repository] or others
         is_clear = fitting is dumps or len({group.pattern for group in fitting}) == 1
         return fitting[0] if is_clear else None
 

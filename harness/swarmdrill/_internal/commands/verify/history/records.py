@@ -1,6 +1,6 @@
 """Define the parts of a result of `verify --drill` that later runs and `certificates` read."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from enum import StrEnum
 
 from pydantic import AwareDatetime, ConfigDict, Field
@@ -35,14 +35,24 @@ class Unit(StrEnum):
 
 
 class SizeRuling(StrEnum):
-    """The result of comparing a store's size with its earlier ones."""
+    """The result of comparing a store with its earlier nights."""
 
     FIRST = "first"  # there was nothing to compare with
     USUAL = "usual"
     SHRUNK = "shrunk"
+    VANISHED = "vanished"  # a table of it has
+    FROZEN = "frozen"  # its size is usual, but its contents have stopped changing
     ACCEPTED = "accepted"  # with --accept-size, so later runs look back no further
     EXEMPT = "exempt"  # under `data.may_shrink`
     UNKNOWN = "unknown"  # it could not be measured, or the earlier results are damaged
+
+
+@dataclass(frozen=True, config=_LENIENT)
+class Part:
+    """A table, a collection or one of Redis's databases."""
+
+    rows: int
+    fingerprint: str
 
 
 @dataclass(frozen=True, config=_LENIENT)
@@ -53,7 +63,12 @@ class StoreSize:
         amount: None if it could not be measured.
         volumes: for a database server, the stores that hold its files. The drill may know it by their names.
             For a store's own files, without those of the stores inside it, that store.
-        median: its amount in the earlier good runs, of which `runs` counted.
+        median: its amount on the last nights on which it was proven, of which `runs` counted.
+        parts: a database's parts by name; None for files, and in results of earlier versions.
+        has_tables: False for Redis, whose databases exist only while they have keys.
+        fingerprints: of its contents, each from another moment of the restore. One in common means no change.
+
+    In a result, the parts' names and all fingerprints are sealed with the signing key (`sealing`).
     """
 
     name: RedactedText
@@ -63,15 +78,19 @@ class StoreSize:
     median: float | None = None
     runs: int = 0
     ruling: SizeRuling = SizeRuling.FIRST
+    parts: Mapping[str, Part] | None = None
+    has_tables: bool = True
+    fingerprints: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, config=_LENIENT)
 class SizeRules:
-    """The stores and databases under `--accept-size`, `data.may_shrink` and `data.accept_unproven`."""
+    """The data under `--accept-size`, `data.may_shrink`, `data.accept_unproven` and `data.any_age`."""
 
     accepted: tuple[RedactedText, ...] = ()
     may_shrink: tuple[RedactedText, ...] = ()
     need_no_proof: tuple[RedactedText, ...] = ()
+    any_age: tuple[RedactedText, ...] = ()
 
 
 @dataclass(frozen=True, config=_LENIENT, kw_only=True)
@@ -82,6 +101,7 @@ class PastRun:
     verdict: BackupVerdict
     issued: AwareDatetime
     backup: str
+    backup_written: AwareDatetime | None = None
     previous: str = ""
     follows: str = ""
     origin: Origin = Field(default_factory=Origin)
