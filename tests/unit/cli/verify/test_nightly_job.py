@@ -13,7 +13,7 @@ from fakes.nightly_job import NightlyJob, read_verdicts, write_drill
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli.main import main
-from swarmdrill._internal.commands.certify.certificate import files
+from swarmdrill._internal.commands.certify.certificate import listing
 from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.history import starts, store
 from swarmdrill._internal.judge.proof import MissingProof, Ruling
@@ -101,7 +101,7 @@ class TestRunWithoutVerdict:
     )
     def test_pass_expires_after_a_night(self, job, monkeypatch, hours, options, expected):
         job.run()
-        monkeypatch.setattr(files, "age", lambda _: timedelta(hours=hours))
+        monkeypatch.setattr(listing, "age", lambda _: timedelta(hours=hours))
         assert read_verdicts(*options) == expected
 
 

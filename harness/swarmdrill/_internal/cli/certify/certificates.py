@@ -15,8 +15,8 @@ from swarmdrill._internal.base.text import escape_unprintable
 from swarmdrill._internal.cli.certify.flags import CertificatesOptions
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
 from swarmdrill._internal.cli.verify.age_option import DEFAULT_MAX_AGE, parse_age_limit
-from swarmdrill._internal.commands.certify.certificate import files, latest_runs, metrics
-from swarmdrill._internal.commands.certify.certificate.document import Certificate
+from swarmdrill._internal.commands.certify.certificate import latest_runs, listing, metrics
+from swarmdrill._internal.commands.certify.certificate.listing import ListedCertificate
 from swarmdrill._internal.commands.verify.history import (
     latest_runs as latest_verifications,
     starts,
@@ -75,20 +75,20 @@ def _check(options: CertificatesOptions, settings: Settings) -> ExitStatus:
     return ExitStatus.GOOD if has_passed else ExitStatus.FAILED
 
 
-def _read_chains(key_path: Path | None, settings: Settings) -> tuple[Chain[Certificate], Chain[PastRun]]:
+def _read_chains(key_path: Path | None, settings: Settings) -> tuple[Chain[ListedCertificate], Chain[PastRun]]:
     reports = settings.reports_dir
     directories = (reports / HISTORY_DIRECTORY, reports / VERIFICATIONS_DIRECTORY)
     if not key_path and not any(any(directory.glob("*.json")) for directory in directories):
         return Chain(), Chain()  # before the first drill, there is no default key either
     key = _read_key(key_path, settings)
-    return files.read_certificate_history(reports, key), verification_store.read_chain(reports, key)
+    return listing.read_chain(reports, key), verification_store.read_chain(reports, key)
 
 
 def _read_key(path: Path | None, settings: Settings) -> Ed25519PublicKey:
     return signature.read_public_key(Path(path or signing_keys.find_public_key(settings)))
 
 
-def _check_certificates(chain: Chain[Certificate], check: _Check, *, needs_one: bool) -> bool:
+def _check_certificates(chain: Chain[ListedCertificate], check: _Check, *, needs_one: bool) -> bool:
     """List the certificates, and return whether they pass."""
     certificates, directory = [*chain.results.values()], check.reports / HISTORY_DIRECTORY
     for certificate in certificates:
@@ -98,7 +98,7 @@ def _check_certificates(chain: Chain[Certificate], check: _Check, *, needs_one: 
     _print_chain_findings(chain.other_key_notes.values(), chain.problems)
     expected_drills = batch.read_expected_drills(check.reports).values()
     # Each drill's last passing certificate; None for a drill that a batch expected but that has never passed.
-    last_passed = {**dict.fromkeys(expected_drills), **files.find_last_passes(certificates)}
+    last_passed = {**dict.fromkeys(expected_drills), **listing.find_last_passes(certificates)}
     runs = latest_runs.assess(certificates, last_passed, check.reports)
     if needs_one and not certificates:
         runs.failures.insert(0, message("there is no certificate in {path}", path=directory))
@@ -149,7 +149,7 @@ def _check_verifications(chain: Chain[PastRun], check: _Check) -> bool:
 
 
 def _is_overdue(last_pass: ChainedResult | None, max_age: timedelta | None) -> bool:
-    return max_age is not None and (last_pass is None or files.age(last_pass) > max_age)
+    return max_age is not None and (last_pass is None or listing.age(last_pass) > max_age)
 
 
 def _print_row(result: ChainedResult, verdict: str, subject: str) -> None:
@@ -190,6 +190,6 @@ def _report_ages(last_passed: Mapping[str, ChainedResult | None], max_age: timed
         all_recent = False
         explanation = message("no drill has ever passed")
         if certificate:
-            explanation = message("the last passing drill was {days} days ago", days=files.age(certificate).days)
+            explanation = message("the last passing drill was {days} days ago", days=listing.age(certificate).days)
         print(f"✗ {name}: {localized(explanation)}")
     return all_recent

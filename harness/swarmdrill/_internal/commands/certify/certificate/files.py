@@ -3,10 +3,8 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from pydantic import ValidationError
 
 from swarmdrill._internal.commands.certify.certificate import page
@@ -32,15 +30,6 @@ def render(certificate: Certificate, directory: Path, language: str = "en") -> D
         BADGE_FILE: page.render_badge(certificate).encode(),
     }
     return Documents(FILES, contents, archived_at=certificate.issued, links_to_transcripts=True)
-
-
-def read_certificate_history(directory: Path, key: Ed25519PublicKey) -> result_chain.Chain[Certificate]:
-    """Read and check the earlier certificates in the reports `directory`."""
-
-    def parse(document: object) -> Certificate:
-        return _with_current_name(CERTIFICATE_ADAPTER.validate_python(document))
-
-    return result_chain.read_chain(directory / HISTORY_DIRECTORY, key, CERTIFICATE_FILE, parse)
 
 
 def _with_current_name(certificate: Certificate) -> Certificate:
@@ -80,27 +69,3 @@ def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
     for path in sorted(paths, key=lambda path: path.name, reverse=True):  # a name starts with the time of issue
         with suppress(ValidationError):  # skip invalid files
             yield _with_current_name(CERTIFICATE_ADAPTER.validate_json(path.read_bytes()))
-
-
-def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:
-    """Return each drill's newest passing certificate, or None, by name. `certificates` are sorted oldest first.
-
-    A pass counts only if it skipped no disaster or fault, and tested all disasters of the last pass that skipped none.
-    So the first pass after a disaster was removed from the drill file does not count, but the second does.
-    """
-    newest_pass: dict[str, Certificate | None] = {each.name: None for each in certificates}
-    required_disasters: dict[str, set[DisasterName]] = {}
-    for certificate in (each for each in certificates if each.verdict is DrillVerdict.RESTORES):
-        disasters = {each.disaster for each in certificate.disasters}
-        has_omissions = certificate.left_out or certificate.faults_left_out
-        covers_required = disasters >= required_disasters.get(certificate.name, set())
-        is_eligible = bool(disasters) and covers_required and not has_omissions
-        if is_eligible and age(certificate) > timedelta(0):  # one dated in the future would satisfy any --max-age
-            newest_pass[certificate.name] = certificate
-        if not certificate.left_out:  # it skipped no disaster, so it sets the requirement for later passes
-            required_disasters[certificate.name] = disasters
-    return newest_pass
-
-
-def age(certificate: result_chain.ChainedResult) -> timedelta:
-    return datetime.now(UTC) - certificate.issued

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.commands.certify.certificate.document import Certificate
+from swarmdrill._internal.commands.certify.certificate.listing import ListedCertificate
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.reports import attempts, directory_lock
 
@@ -28,7 +28,7 @@ class LatestRuns:
 
 
 def assess(
-    certificates: Sequence[Certificate], last_passed: Mapping[str, Certificate | None], reports: Path
+    certificates: Sequence[ListedCertificate], last_passed: Mapping[str, ListedCertificate | None], reports: Path
 ) -> LatestRuns:
     """Assess the drills in `last_passed`, which has each one's last complete pass. `certificates` are oldest first."""
     runs = LatestRuns()

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 
-from swarmdrill._internal.commands.certify.certificate.document import Certificate, DisasterResult
+from swarmdrill._internal.commands.certify.certificate.listing import ListedCertificate, ListedDisaster
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.reports.metrics_file import MetricsFile
 
@@ -21,8 +21,8 @@ _DESCRIPTIONS = {
 
 def add(
     metrics: MetricsFile,
-    certificates: Sequence[Certificate],
-    last_passes: Mapping[str, Certificate | None],
+    certificates: Sequence[ListedCertificate],
+    last_passes: Mapping[str, ListedCertificate | None],
     *,
     undecided_since: float = -math.inf,
 ) -> None:
@@ -63,7 +63,7 @@ def _current_verdict(verdict: DrillVerdict, *, is_superseded: bool) -> DrillVerd
     return DrillVerdict.UNKNOWN if is_superseded and verdict is DrillVerdict.RESTORES else verdict
 
 
-def _newest_results(certificates: Sequence[Certificate]) -> list[DisasterResult]:
+def _newest_results(certificates: Sequence[ListedCertificate]) -> list[ListedDisaster]:
     """Return one drill's newest result for each disaster, so that skipping a failing one does not clear its alert."""
     newest = {result.disaster: result for each in certificates for result in each.disasters}
     last_run = certificates[-1]
