@@ -10,6 +10,7 @@
 #   DRILL               the drill file (default drill.yaml)
 #   DRILL_COMMAND       certify (default), upgrade or verify
 #   CERTIFY_OPTIONS     more arguments for that command
+#   NO_HISTORY_STATUS   the exit code of a run that passes, but finds no earlier results in the cache (default 0)
 #   IMAGE_ARCHIVES      `docker save` archives from earlier jobs' artifacts, such as images/*.tar
 #   DOCKER_AUTH_CONFIG  registry logins; the project's own registry needs none
 # The runner needs the Docker executor with `privileged = true`: docs/ci.md. To use another runner or stage, or an image
@@ -152,6 +153,9 @@ swarmdrill certify:
           SWARMDRILL_JOB_IMAGES+=" $_image"
         done < "$_private/images"
 
+        _chain=reports/certificates
+        [[ $_command != verify ]] || _chain=reports/verifications
+        _history=$(compgen -G "$_chain/*.dsse.json" || true)
         _status=0
         swarmdrill "$_command" --reports-dir=reports "${_arguments[@]}" || _status=$?
         if [[ -z ${CI_MERGE_REQUEST_PROJECT_ID:-} && ($_command == certify || ($_command == verify && $_words =~ \ --drill[=\ ])) ]]; then
@@ -159,6 +163,11 @@ swarmdrill certify:
           # Only the chain counts here. The exit code would also reflect other drills in the cache, such as a renamed one.
           swarmdrill certificates --key="$_private/public" --reports-dir=reports --metrics="$_private/chain.prom" || true
           grep -qs '^swarmdrill_certificate_problems.* 0\.0$' "$_private/chain.prom" || _status=$((_status ? _status : 1))
+          if [[ -z $_history ]]; then
+            echo "WARNING: No earlier results. Unless this is the job's first run, its history has expired, and this run was compared with no earlier one."
+            echo "To get the history back, copy $_chain from an earlier run's artifact into the workspace."
+            _status=$((_status ? _status : ${NO_HISTORY_STATUS:-0}))
+          fi
         fi
         exit "$_status"
       )

@@ -210,6 +210,30 @@ def test_job_keeps_and_checks_the_chain_of_a_real_backups_results(
         assert paths.count(f"reports/{VERIFICATIONS_DIRECTORY}") == (2 if has_chain else 0)  # restored, and saved
 
 
+@pytest.mark.parametrize("job", [github, gitlab])
+@pytest.mark.parametrize(("has_history", "drill_status"), [(True, 0), (False, 0), (False, 1)])
+def test_nightly_job_says_when_its_history_has_expired(
+    tmp_path: Path, job: Job, has_history: bool, drill_status: int
+) -> None:
+    runner = CiRunner(tmp_path)
+    if has_history:
+        (runner.repository / "reports" / VERIFICATIONS_DIRECTORY).mkdir(parents=True)
+        (runner.repository / "reports" / VERIFICATIONS_DIRECTORY / "20270101T000000Z-0.dsse.json").touch()
+    if job is github:
+        steps = yaml.safe_load(read_text(ROOT / "examples/ci/github/verify.yml"))["jobs"]["verify"]["steps"]
+        (inputs,) = (step["with"] for step in steps if step.get("uses") == "OWNER/swarmdrill@COMMIT")
+        run = job(runner, str(drill_status), **{**inputs, "key": ""})
+        assert ("history has expired" in run.summary) is not has_history
+        assert run.status == drill_status
+    else:
+        template = yaml.safe_load(read_text(ROOT / "examples/ci/gitlab/verify.yml"))["swarmdrill verify"]
+        run = job(runner, str(drill_status), **template["variables"])
+        warning_status = template["allow_failure"]["exit_codes"]
+        assert run.status == (drill_status or (0 if has_history else warning_status))
+    assert ("history has expired" in run.log) is not has_history
+    assert "--drill=drill.yaml --env=RESTIC_PASSWORD" in runner.read("commands")
+
+
 def test_gitlab_template_always_caches_certificates_and_uploads_reports() -> None:
     cache = GITLAB_JOB["cache"][0]
     assert cache["when"] == "always"
@@ -222,11 +246,11 @@ def test_gitlab_template_always_caches_certificates_and_uploads_reports() -> Non
     assert junit_file.match(junit_pattern)
 
 
-@pytest.mark.parametrize("name", ["certify", "upgrade"])
+@pytest.mark.parametrize("name", ["certify", "upgrade", "verify"])
 def test_workflow_passes_only_inputs_that_the_action_declares(name: str) -> None:
     job = yaml.safe_load(read_text(ROOT / f"examples/ci/github/{name}.yml"))["jobs"][name]
     (step,) = (each for each in job["steps"] if each.get("uses") == "OWNER/swarmdrill@COMMIT")
     assert "key" in step["with"]
     assert set(step["with"]) <= set(ACTION["inputs"])
     # The action must time out first, so that it can still report.
-    assert int(ACTION["inputs"]["minutes"]["default"]) < job["timeout-minutes"]
+    assert int(step["with"].get("minutes", ACTION["inputs"]["minutes"]["default"])) < job["timeout-minutes"]

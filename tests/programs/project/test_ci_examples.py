@@ -20,16 +20,18 @@ from swarmdrill._internal.lab.machines.build import releases
 
 CI = ROOT / "examples" / "ci"
 EXAMPLES = [str(path.relative_to(ROOT)) for path in sorted(CI.rglob("*.yml"))]
-# These examples run `certify` or `upgrade`; test_certify_examples.py executes them. The others run scenarios.
+# These examples run a user's drill; test_certify_examples.py executes them. The others run scenarios.
 CERTIFY_EXAMPLES = [
     "examples/ci/github/certify.yml",
     "examples/ci/github/upgrade.yml",
+    "examples/ci/github/verify.yml",
     "examples/ci/gitlab/certify.yml",
+    "examples/ci/gitlab/verify.yml",
 ]
 DRILL_EXAMPLES = [each for each in EXAMPLES if each not in CERTIFY_EXAMPLES]
 JUNIT = "reports/junit/scenarios.xml"
 # The top-level keys of a GitLab pipeline that are not jobs.
-GITLAB_KEYWORDS = {"default", "variables"}
+GITLAB_KEYWORDS = {"default", "include", "variables"}
 # External actions and images, whose tags can be moved.
 EXTERNAL_REFERENCE = re.compile(r"^\s*(?:- )?(?:uses: |image: |image=)(?!OWNER/swarmdrill@COMMIT$)(\S+)", re.M)
 DIGEST_SUFFIX = re.compile(r"@(?:sha256:[0-9a-f]{64}|[0-9a-f]{40})$")
@@ -146,7 +148,7 @@ def test_invalid_or_injectable_shell_is_detected(bad_example: dict[str, Any]) ->
 @pytest.mark.parametrize("file", ["examples/ci/in-debian", ".github/workflows/check.yml", "action.yml", *EXAMPLES])
 def test_actions_and_images_are_pinned_by_digest(file: str) -> None:
     references = EXTERNAL_REFERENCE.findall((ROOT / file).read_text(encoding="utf-8"))
-    assert references
+    assert references or file == "examples/ci/gitlab/verify.yml"  # which extends the job of certify.yml
     assert [each for each in references if not DIGEST_SUFFIX.search(each)] == []
 
 
@@ -168,8 +170,8 @@ def test_examples_use_supported_engine_versions(example: str) -> None:
 def test_examples_for_several_versions_use_a_version_matrix() -> None:
     content = [load_yaml(example) for example in EXAMPLES]
     version_counts = sorted(len(engine_versions(each)) for each in content)
-    # Two examples name no engine version, four name one, and two have a matrix of three.
-    assert version_counts == [0, 0, 1, 1, 1, 1, 3, 3]
+    # Four examples name no engine version, four name one, and two have a matrix of three.
+    assert version_counts == [0, 0, 0, 0, 1, 1, 1, 1, 3, 3]
 
 
 @pytest.mark.parametrize("example", DRILL_EXAMPLES)
