@@ -134,7 +134,9 @@ def remove_test_reports(reports: Path) -> None:
     for path in (reports / "junit").glob("*.xml"):
         signature = _JUNIT_SIGNATURE.search(_read_head(path))
         # Remove only a merge's files (with a shard number) and a drill's own, not a copy under another name.
-        if signature and (signature["shard"] or path.name == "scenarios.xml"):
+        is_own = signature and (signature["shard"] or path.name == "scenarios.xml")
+        is_cut_by_full_disk = path.name == "scenarios.xml" and path.is_file() and not path.stat().st_size
+        if is_own or is_cut_by_full_disk:
             path.unlink()
     results = reports / "allure-results"
     if _is_own_results_dir(results):

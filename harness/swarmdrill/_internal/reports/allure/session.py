@@ -16,6 +16,9 @@ from swarmdrill._internal.base.settings import Settings, process_environment
 
 _ANY_TEXT = r"[\s\S]*"  # unlike `.*`, it matches newlines too
 
+# It loads only on POSIX systems.
+lazy from swarmdrill._internal.base.directories import write_atomically
+
 
 @dataclass(frozen=True)
 class Category:
@@ -126,7 +129,8 @@ def _escape_property(text: str, *, is_key: bool = False) -> str:
 
 
 def _write_json(path: Path, value: Any) -> None:
-    path.write_text(json.dumps(value, indent=2, ensure_ascii=False) + "\n", encoding="utf-8")
+    # If a full disk cut the categories, later runs would refuse the directory as another program's.
+    write_atomically(path, json.dumps(value, indent=2, ensure_ascii=False) + "\n")
 
 
 def results_dir(settings: Settings) -> Path:

@@ -6,6 +6,7 @@ A marker is an empty file whose name says when which drill began on which backup
 import hashlib
 import os
 import re
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
@@ -13,9 +14,11 @@ from datetime import UTC, datetime
 from enum import IntEnum
 from pathlib import Path
 
-from swarmdrill._internal.base import locks
 from swarmdrill._internal.commands.verify.history.records import Origin, PastRun
 from swarmdrill._internal.reports.signed_results import ARCHIVE_TIME_FORMAT, VERIFICATIONS_DIRECTORY
+
+# It loads only on POSIX systems.
+lazy from swarmdrill._internal.base import locks
 
 _PREFIX = ".swarmdrill-started"
 _MARKER_NAME = re.compile(rf"{re.escape(_PREFIX)}-(\d{{1,11}}\.\d+)-(\w+)-(\w+)")
@@ -64,7 +67,8 @@ def read_starts(reports: Path) -> Iterator[Start]:
     for path in reports.glob(f"{_PREFIX}-*"):
         if match := _MARKER_NAME.fullmatch(path.name):
             seconds, drill, backup = match.groups()
-            yield Start(datetime.fromtimestamp(float(seconds), UTC), drill, backup, locks.is_lock_held(path))
+            is_running = sys.platform == "linux" and locks.is_lock_held(path)
+            yield Start(datetime.fromtimestamp(float(seconds), UTC), drill, backup, is_running)
     with suppress(OSError, ValueError):
         text = (reports / _SHARED_MARKER).read_text(encoding="ascii")
         began = datetime.strptime(text, ARCHIVE_TIME_FORMAT).replace(tzinfo=UTC)

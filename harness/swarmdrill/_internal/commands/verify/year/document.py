@@ -9,7 +9,6 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
-from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.languages import current_language
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.history import baseline
@@ -51,7 +50,8 @@ class _DrillYear:
 def write_page(file: Path, reports: Path, key: Ed25519PublicKey, option: str = "--reports-dir") -> None:
     """Show the results that `key` has signed. Raises UsageProblem, which suggests `option`, for a foreign file."""
     owned_files.require_own_html(file, option)
-    write_atomically(file, render(read_chain(reports, key), signature.key_id(key), datetime.now(UTC)))
+    page = render(read_chain(reports, key), signature.key_id(key), datetime.now(UTC))
+    file.write_text(page, encoding="utf-8", errors="backslashreplace")
 
 
 def render(chain: Chain[Night], key_id: str, now: datetime) -> str:
