@@ -43,7 +43,7 @@ CALL_SECONDS = 30
 SHELL_CALL_SECONDS = 60
 # Retries after "update out of sequence". Each conflict needs a concurrent write, so 20 in a row are not chance.
 MAX_CONFLICT_RETRIES = 20
-# swarmdrill's own socket (nodes/common/etc/default/docker). A request to docker.sock would start a stopped engine.
+# swarmdrill's own socket (see lab.conf on the nodes). A request to docker.sock would start a stopped engine.
 SOCKET = "/run/swarmdrill.sock"
 SOCKET_NAME = "engine.sock"
 # Every engine serves its Prometheus metrics here, for metrics plugins. The local name is no longer than SOCKET_NAME.

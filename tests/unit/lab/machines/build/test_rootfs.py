@@ -65,7 +65,6 @@ def test_overlay_path_is_quoted_for_mmdebstrap(mmdebstrap_argv: list[str], tmp_p
         "digest-files",
         "follow-engine-log",
         "load-workload",
-        "open-own-socket",
         "wipe-engine",
     ]
 
