@@ -79,7 +79,7 @@ def test_lost_images_are_reported_and_supplied_again(product: Product, method: s
 
 
 def test_reinstallation_that_deletes_the_data_root_is_a_no_go(product: Product) -> None:
-    """The purge removes /etc/default/docker and the images. The lab must still reach the engine, and see the loss."""
+    """The purge removes the engine's units and the images. The lab must still reach the engine, and see the loss."""
     drill = ROOT / "tools/nightly/upgrades/blind/purge-and-reinstall/drill.yaml"
     options = (f"--drill={drill}", f"--reports-dir={product.tmp_path}/reports")
     process = product.swarmdrill("upgrade", "--from=26.1.5", "--to=28.5.2", *options, seconds=1500)

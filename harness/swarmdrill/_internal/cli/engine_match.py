@@ -11,8 +11,6 @@ from swarmdrill._internal.commands.verify.plan import nearest_engine
 from swarmdrill._internal.host import api_versions, client
 from swarmdrill._internal.lab.machines.build import docker_repository, releases, sandbox, sources
 
-_DOCKER_PACKAGE_EPOCH = "5:"  # starts the version of each of Docker's own packages: 5:29.1.3-1~debian.12~bookworm
-
 
 @dataclass(frozen=True)
 class EngineMatch:
@@ -100,7 +98,7 @@ def _can_fall_back_to_debian(requested: str) -> bool:
     """Whether `requested` names one of Docker's own packages, and Debian's build of that version is built in."""
     name = releases.resolve_version(requested)
     is_debian_build = name in releases.builtin_releases() and name not in releases.user_releases()
-    return requested.startswith(_DOCKER_PACKAGE_EPOCH) and is_debian_build
+    return requested.startswith(docker_repository.EPOCH) and is_debian_build
 
 
 def _describe_substitution(engine: str, version: str, reason: Message) -> Message:

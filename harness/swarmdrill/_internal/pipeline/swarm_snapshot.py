@@ -38,6 +38,7 @@ class SwarmSnapshot:
     volumes: tuple[str, ...] = ()  # those with the local driver and no options
     network_options: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # for `docker network create`
     other_engines: tuple[str, ...] = ()  # the Docker versions that differ from the leader's
+    packages: str = ""  # docker-ce or docker.io on the context's manager; empty for any other build
 
 
 def query_context(docker: str, context: str, resource: str) -> Any:
@@ -73,7 +74,16 @@ def read_swarm_snapshot(docker: str, context: str) -> SwarmSnapshot:
         volumes=tuple(sorted(set(_local_volumes(services)))),
         network_options={name: options for name, options in network_options if options},
         other_engines=tuple(sorted(set(map(_engine_version, nodes)) - {"", _engine_version(leader)})),
+        packages=_read_packages(get("/version")),
     )
+
+
+def _read_packages(version: Document) -> str:
+    """Only Docker's own builds name their platform. Debian's mark the version, and Ubuntu's the commit."""
+    if (version.get("Platform") or {}).get("Name") == "Docker Engine - Community":
+        return "docker-ce"
+    is_distributions = "+dfsg" in version.get("Version", "") or "ubuntu" in version.get("GitCommit", "")
+    return "docker.io" if is_distributions else ""
 
 
 def _engine_version(node: Document) -> str:

@@ -359,6 +359,9 @@ class UpgradeProcedureStep(Step):
 class UpgradeSection(_Section):
     """The operator's own upgrade procedure, and its limits. Only `swarmdrill upgrade` uses it."""
 
+    packages: Literal["docker-ce", "docker.io"] | None = None
+    """The packages that production has now: Docker's own, or the distribution's. `steps` and `rollback` need it, unless
+    `--from` implies it."""
     steps: list[UpgradeProcedureStep] = []
     """The whole procedure, including the installation, which apt offers. Not with `before`, `reboot` or `after`."""
     before: list[NodeStep] = []

@@ -11,7 +11,7 @@ from fakes.simulator.daemon import IMAGE, SETTINGS, Daemon
 from fakes.simulator.files import File
 from fakes.simulator.handlers import Command
 from fakes.task_files import task_files
-from swarmdrill._internal.commands.upgrade.procedure import nodes
+from swarmdrill._internal.commands.upgrade.procedure import apt_mirror, nodes
 from swarmdrill._internal.lab.machines.build import packages
 
 INSTALL = r".*apt-get install .*confold docker\.io=(\S+)"
@@ -24,11 +24,16 @@ class Packages:
         self.history: list[tuple[str, str]] = []  # each change of an engine: the machine and its new version
         self.effects: dict[str, Callable[[Daemon], object]] = {}  # by version: what a change to it does to a node
         self.held: list[str] = []  # the packages that apt holds on every node
+        self.offered: dict[str, list[str]] = {}  # each package's versions on the lab's mirror
+        self.missing_files: list[str] = []  # what that mirror was asked for in vain
         self.rebooted: list[str] = []
         self.not_enabled: set[str] = set()  # the machines on which Docker does not start at boot
         self._installed: dict[str, str] = {}
         self._world = project.world
-        project.patch.setattr(nodes, "install_packages", lambda *_: None)
+        project.patch.setattr(nodes, "provide_mirror", lambda *_: None)
+        project.patch.setattr(apt_mirror, "find_failures", lambda _: [])
+        project.patch.setattr(apt_mirror, "list_missing_files", lambda _: self.missing_files)
+        project.patch.setattr(apt_mirror, "list_versions", lambda _, name: self.offered.get(name, []))
         project.patch.setattr(packages, "download_engine_packages", lambda _: [Path("docker.deb")])
         handlers = project.handlers
         add_transfer_commands(handlers)
@@ -37,10 +42,12 @@ class Packages:
         handlers.add(r"set -- /var/cache/swarmdrill/(\S+)\n.*", lambda command: f"docker.io={command.match[1]} ")
         handlers.add("apt-mark showhold", lambda _: "\n".join(self.held))
         handlers.reply(r"apt-mark (un)?hold .*")
+        handlers.reply(r"for file in .* Package; done", "docker.io\n")
+        handlers.reply(r"tail \S+ \S+/free-networks.output .*")
         handlers.reply(r"docker volume ls --cluster .*")
         handlers.reply(r"dpkg-query .*", "docker.io\n")
-        handlers.reply(r"open-own-socket && systemctl daemon-reload|systemctl restart containerd|! mountpoint .*")
-        handlers.reply(r"set -e; cd /var/cache/swarmdrill\n.*|systemctl disable .* swarmdrill-workload.service")
+        handlers.reply(r"systemctl daemon-reload|systemctl restart containerd|! mountpoint .*")
+        handlers.reply(r"systemctl disable .* swarmdrill-workload.service")
         handlers.reply(r"rm -f \S+free-networks.service; .*|touch /run/swarmdrill-\S+|trap 'kill .*|kill -STOP .*")
         handlers.reply(r"systemctl is-system-running.*", "running\n")
         handlers.add(r"\[ ! -e /run/swarmdrill-\S+ \] \|\| echo old", self._report_marker)

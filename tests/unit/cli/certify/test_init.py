@@ -63,6 +63,7 @@ RESPONSES = {
         {"ID": "s2", "Spec": {"Name": "shop_token", "Labels": STACK_LABELS}},
     ],
     "/configs": [],
+    "/version": {"Version": "20.10.24", "Platform": {"Name": "Docker Engine - Community"}},
     "/swarm": {"Spec": {"EncryptionConfig": {"AutoLockManagers": True}}},
 }
 # A fake `docker system dial-stdio`, whose engine logs every request.
@@ -114,6 +115,7 @@ def test_generated_drill_mirrors_the_live_swarm(request_log: Path, capsys: pytes
     assert drill.lab.managers == 3, "the swarm's four managers are reduced to an odd number"
     assert drill.lab.workers == 1
     assert drill.lab.engine == "20.10.24"
+    assert drill.upgrade.packages == "docker-ce"
     assert drill.lab.autolock is True
     assert [(each.name, each.file) for each in drill.stacks] == [("shop", "shop.yaml")]
     identities = [(each.hostname, each.address) for each in drill.lab.nodes.values()]

@@ -109,6 +109,12 @@ def test_a_terminal_is_asked_only_what_is_missing_and_again_after_a_wrong_answer
     assert "restore run?" not in output
 
 
+def test_a_terminal_is_asked_for_productions_packages(type_lines, capsys):
+    type_lines("docker", "docker-ce")
+    assert draft(*ANSWERS).upgrade.packages == "docker-ce"
+    assert "Answer docker-ce for Docker's own packages" in capsys.readouterr().out
+
+
 def test_an_empty_answer_or_the_end_of_the_input_leaves_a_blank(type_lines):
     type_lines("", "worker1")
     assert main(INIT) == ExitStatus.GOOD

@@ -68,6 +68,7 @@ class Rehearsal:
     def run(self, database=None, *, options=(), **settings):
         """Return the exit code, followed by the causes of a NO-GO."""
         self.project.write_stack({"web": WEB, "db": database} if database else {"web": WEB})
+        settings["upgrade"] = {"packages": "docker.io"} | settings.get("upgrade", {})
         self.project.write_drill({"version": 2, "probes": [WEB_PROBE]} | settings)
         status = self.project.run("upgrade", f"--from={OLD}", f"--to={NEW}", "--drill=drill.yaml", *options)
         self.report = self.project.read_report("upgrade.json") or {}
@@ -427,10 +428,41 @@ def test_short_form_does_not_wait_for_a_leader(rehearsal, wait, expected):
     assert rehearsal.run(upgrade={"before": [PAUSE], "after": [*wait, ACTIVATE]}) == expected
 
 
-def test_package_that_the_lab_does_not_offer_is_a_bad_request(rehearsal, capsys):
-    rehearsal.project.refuse("apt-get install docker-ce", "E: Unable to locate package docker-ce")
-    assert rehearsal.run(upgrade={"steps": [{"run": "apt-get install docker-ce"}]}) == [2]
-    assert "add +docker to both versions" in capsys.readouterr().err
+UBUNTU_PIN = "5:28.5.2-1~ubuntu.24.04~noble"
+
+
+@pytest.mark.parametrize(
+    ("error", "advice"),
+    [
+        ("E: Unable to locate package docker-ce", "Check upgrade.packages"),
+        ('"msg": "No package matching \'htop\' is available"', "list it under lab.packages"),
+        (f"E: Version '{UBUNTU_PIN}' for 'docker-ce' was not found", "Change the pin to 'docker-ce=5:28.5.2-*'"),
+        (f'"no available installation candidate for docker-ce={UBUNTU_PIN}"', "'docker-ce=5:28.5.2-*'"),
+        ("E: Version '5:27.3.1*' for 'docker-ce' was not found", "offers only 5:28.5.2-1~debian.12~bookworm"),
+        ("curl: (6) Could not resolve host: files.example.com", "cannot offer (files.example.com)"),
+    ],
+)
+def test_what_the_lab_cannot_offer_is_a_bad_request(rehearsal, capsys, error, advice):
+    rehearsal.packages.offered["docker-ce"] = ["5:28.5.2-1~debian.12~bookworm"]
+    rehearsal.project.refuse("install-it", error)
+    assert rehearsal.run(upgrade={"steps": [{"run": "install-it"}]}) == [2]
+    assert advice in " ".join(capsys.readouterr().err.split())
+
+
+@pytest.mark.parametrize(("installation", "expected"), [([], [2]), ([upgrade_node("manager1")], [0])])
+def test_ignored_lack_of_a_package_counts_only_if_the_upgrade_fails(rehearsal, installation, expected):
+    rehearsal.project.handlers.reply("ignore-it", "E: Unable to locate package htop\n")
+    assert rehearsal.run(upgrade={"steps": [{"run": "ignore-it"}, *installation]}) == expected
+
+
+def test_suite_that_the_mirror_lacks_is_a_bad_request(rehearsal):
+    rehearsal.packages.missing_files.append("download.docker.com/linux/ubuntu/dists/wilma/InRelease")
+    assert rehearsal.run(upgrade={"steps": [FAIL]}) == [2]
+
+
+def test_held_package_is_the_procedures_fault(rehearsal):
+    rehearsal.project.refuse("install-it", "E: Held packages were changed and -y was used")
+    assert rehearsal.run(upgrade={"steps": [{"run": "install-it"}]}) == [1, "own-step-failed"]
 
 
 def test_versions_that_apt_cannot_install_in_place_are_refused(rehearsal, capsys):

@@ -13,7 +13,7 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.flags import InitOptions
-from swarmdrill._internal.cli.certify.init_questions import collect_answers
+from swarmdrill._internal.cli.certify.init_questions import ask_packages, collect_answers
 from swarmdrill._internal.cli.engine_match import match_drill_engine
 from swarmdrill._internal.commands.init import from_files, from_swarm, gaps
 from swarmdrill._internal.commands.init.databases import describe_databases
@@ -78,8 +78,10 @@ def run(options: InitOptions, settings: Settings) -> None:
     if backup is not None and restore is not None:
         scripts = Scripts(*read_scripts(backup, restore))
         answers = collect_answers(options, draft, find_only_place(draft, scripts))
+        ask_packages(draft)
         _write_for_scripts(draft_script_drill(draft, scripts, answers), settings)
     else:
+        ask_packages(draft)
         _write_for_cold_backup(draft, settings)
     output.print_warnings([*describe_unset_variables(draft)])
     if draft.problems and not options.from_context:

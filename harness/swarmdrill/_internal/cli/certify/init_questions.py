@@ -35,7 +35,7 @@ def collect_answers(options: InitOptions, draft: Draft, only_place: str) -> Answ
     destinations = _parse_destinations(options.destination, draft)
     disasters = _parse_disasters(",".join(options.disaster))
     given = Answers(backup_on, restore_on, destinations, disasters)
-    if given.is_complete or not (sys.stdin.isatty() and sys.stdout.isatty()):
+    if given.is_complete or not _is_terminal():
         return given
     print(localized(message("Answer as it is in production. An empty answer leaves a blank in drill.yaml.")))
     if not (backup_on and restore_on):
@@ -43,6 +43,27 @@ def collect_answers(options: InitOptions, draft: Draft, only_place: str) -> Answ
     backup_on = backup_on or _ask(message("Where does the backup run?"), to_place) or ""
     restore_on = restore_on or _ask(message("Where does the restore run?"), to_place) or ""
     return Answers(backup_on, restore_on, destinations or _ask_destinations(draft), disasters or _ask_disasters())
+
+
+def ask_packages(draft: Draft) -> None:
+    """On a terminal, add production's packages to a draft that lacks them."""
+    if draft.sections.get("upgrade") or not _is_terminal():
+        return
+    _show(
+        message("To rehearse an upgrade, the lab needs production's packages. An empty answer leaves that for later.")
+    )
+    if packages := _ask(message("Does production have docker-ce or docker.io?"), _parse_packages):
+        draft.sections["upgrade"] = {"packages": packages}
+
+
+def _parse_packages(text: str) -> str:
+    if text not in ("docker-ce", "docker.io"):
+        raise UsageProblem(message("Answer docker-ce for Docker's own packages, or docker.io for the distribution's."))
+    return text
+
+
+def _is_terminal() -> bool:
+    return sys.stdin.isatty() and sys.stdout.isatty()
 
 
 def _describe_hosts(draft: Draft) -> list[Message]:

@@ -19,12 +19,16 @@ _DEBIAN_CONTAINERD = {"bullseye": "1.4", "bookworm": "1.6", "trixie": "1.7", "fo
 _CONTAINERD_FILE = re.compile(r"(?:moby-)?(containerd(?:\.io)?)_(?:\d+:)?(\d+(?:\.\d+)*)")
 
 
-def choose_builds(request: UpgradeRequest, settings: Settings, *, is_offline: bool) -> UpgradeRequest:
+def choose_builds(
+    request: UpgradeRequest, settings: Settings, *, is_offline: bool, is_stated: bool = False
+) -> UpgradeRequest:
     """Give each target from Docker's repository the newest containerd.io, as Docker's installer does.
 
-    Warn if the upgrade changes between Debian's and Docker's builds. Raises UsageProblem.
+    Warn if the upgrade changes between Debian's and Docker's builds, unless the drill names production's (`is_stated`).
+    Raises UsageProblem.
     """
-    print_warnings([*_find_mixed_builds(request)])
+    if not is_stated:
+        print_warnings([*_find_mixed_builds(request)])
     builds = {}
     for name in request.versions[1:]:
         release = releases.find_release(name)

@@ -25,6 +25,7 @@ _COMMENTS = {
     "external": "What the stacks expect to exist. The lab creates it, with placeholder content.",
     "prepare": "Objects that no stack creates. Replace the placeholder content where a service needs a valid value.",
     "data": "The drill fails if these lose data. Add `seed` steps for test data, and any other `databases`.",
+    "upgrade": "Production's packages, for `swarmdrill upgrade`. Add your upgrade procedure here, under `steps`.",
     "probes": "`status: baseline` requires the status seen before the backup. Add `contains` to check the content.",
 }
 KEEP_COMMENT = "The backup's destination. It is lost with its disk: see `copied_off` if you copy it elsewhere."

@@ -41,6 +41,7 @@ def draft_from_swarm(
         "autolock": swarm.autolock,
         "nodes": nodes,
     }
+    draft.sections["upgrade"] = {"packages": swarm.packages} if swarm.packages else {}
     draft.hosts = [node.name for node in (*swarm.managers, *swarm.workers)]
     draft.smallest_lab = None
     external = draft.sections.setdefault("external", {})

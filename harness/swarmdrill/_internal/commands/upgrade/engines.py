@@ -203,9 +203,7 @@ class DockerInstaller:
             error_type = LabBroken if _LAB_FAULT_PATTERN.search(result.stdout + result.stderr) else ConditionNotMet
             raise error_type(message("{machine} reported: {words}", machine=machine, words=error))
         self.engine_by_node[machine.name] = engine
-        # The packages replace Docker's systemd unit. The node's script `open-own-socket` makes the new unit listen on
-        # the extra API socket through which swarmdrill reaches the engine.
-        machine.run("open-own-socket && systemctl daemon-reload")
+        machine.run("systemctl daemon-reload")  # not every package does that after replacing its unit
 
     def restart(self, machines: Sequence[Machine]) -> None:
         """Restart containerd and Docker, and unlock. Raises ConditionNotMet if an engine does not start."""
@@ -292,6 +290,7 @@ class DockerInstaller:
     def replace_nodes(self, machines: Sequence[Machine], engine: str) -> None:
         """Replace the nodes, keeping their state, files and configuration. The caller starts and unlocks Docker."""
         context = self.context
+        context.container_reader.excuse_machines(each.name for each in machines)
         try:
             self.build_replacement_image(engine)
         except UsageProblem as problem:  # the user's targets were checked at the start, so blame the lab for a rollback

@@ -29,15 +29,15 @@ def add_address(host: Machine, address: str) -> None:
     host.run(f"ip address replace {address}/32 dev {device}")
 
 
-def issue_certificate(host: Machine, names: Iterable[str]) -> None:
-    """Create a certificate authority for this lab, and one certificate for the names and their subdomains."""
+def issue_certificate(host: Machine, names: Iterable[str], stem: str = "tls") -> None:
+    """Write STEM.crt and STEM.key for the names and their subdomains. The first call creates the lab's authority."""
     alt_names = ",".join(f"DNS:{name},DNS:*.{name}" for name in names)
     units.write(host, "tls.ext", f"subjectAltName={alt_names}\nauthorityKeyIdentifier=keyid\n")
     host.run(
-        f"cd {units.DIRECTORY} && "
-        f"{_NEW_KEY} -x509 -days 3650 -subj /CN=swarmdrill -addext keyUsage=keyCertSign -keyout ca.key -out ca.crt && "
-        f"{_NEW_KEY} -subj /CN=server -keyout {KEY} | "
-        f"openssl x509 -req -days 3650 -CA ca.crt -CAkey ca.key -set_serial 1 -extfile tls.ext -out {CERTIFICATE}"
+        f"cd {units.DIRECTORY} && {{ [ -e ca.crt ] || "
+        f"{_NEW_KEY} -x509 -days 3650 -subj /CN=swarmdrill -addext keyUsage=keyCertSign -keyout ca.key -out ca.crt; }} "
+        f"&& {_NEW_KEY} -subj /CN={stem} -keyout {stem}.key | "
+        f"openssl x509 -req -days 3650 -CA ca.crt -CAkey ca.key -CAcreateserial -extfile tls.ext -out {stem}.crt"
     )
 
 

@@ -27,6 +27,7 @@ restore:
   - {run: ./break-network nothing, on: manager1}
 disasters: [volumes-lost]
 upgrade:
+  packages: docker.io
   steps:
     - {run: apt-get install --yes docker.io docker-cli containerd && reboot, on: manager1}
     - {run: until docker node ls; do sleep 2; done, on: manager1}

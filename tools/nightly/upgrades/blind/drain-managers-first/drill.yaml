@@ -12,6 +12,7 @@ x-upgrade: &upgrade |
   sudo apt-get install --yes docker.io docker-cli containerd
   sudo service docker start
 upgrade:
+  packages: docker.io
   steps:
     - {run: docker node update --availability drain manager1, on: manager1}
     - {name: upgrade the manager, run: *upgrade, on: manager1}

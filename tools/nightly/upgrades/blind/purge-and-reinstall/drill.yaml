@@ -8,6 +8,7 @@ data: {databases: [db]}
 probes: [{http: "http://{node}:8080/"}]
 judge: {ids: any}
 upgrade:
+  packages: docker.io
   window: true
   steps:
     - {run: ansible-playbook reinstall.yml, on: client}

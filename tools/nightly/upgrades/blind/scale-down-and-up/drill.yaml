@@ -6,6 +6,7 @@ client: {packages: [ansible-core]}
 carry: [in-place.sh, packages.yml]
 probes: [{http: "http://{node}:8080/"}]
 upgrade:
+  packages: docker.io
   window: true
   steps:
     - {run: DOCKER_HOST=ssh://manager1 ./in-place.sh, on: client}

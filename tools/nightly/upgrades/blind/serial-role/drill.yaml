@@ -7,5 +7,6 @@ carry: [provision.yml]
 data: {databases: [queue]}
 probes: [{http: "http://{node}:8080/"}]
 upgrade:
+  packages: docker.io
   steps:
     - {run: ansible-playbook provision.yml, on: client}

@@ -9,6 +9,7 @@ carry: [upgrade-node.sh]
 data: {databases: [db]}
 probes: [{http: "http://{node}:8080/"}]
 upgrade:
+  packages: docker.io
   steps:
     - {run: ./upgrade-node.sh, on: manager1}
     - {run: docker node update --availability drain db1, on: manager1}

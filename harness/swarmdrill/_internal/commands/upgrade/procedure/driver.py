@@ -66,6 +66,7 @@ class Driver:
     commands: list[RehearsedCommand]
     find_failure: Callable[[], Message]
     turns: list[Turn] = field(default_factory=list)
+    runs: list[StepRun] = field(default_factory=list)
     failed_runs: Sequence[StepRun] = ()
     _has_ended: bool = False
 
@@ -175,6 +176,7 @@ class Driver:
             placed = step.model_copy(update={"on": self._resolve_target(step.on, node, roles)})
             runs = _run_step(runner, phase, placed, roles)
             self.commands.append(_describe_command(phase, step, node, runs))
+            self.runs += runs
             self.failed_runs = [run for run in runs if not run.succeeded and not step.allow_failure]
             if self.failed_runs:
                 raise _Ended(next(check_steps(self.failed_runs)).text)

@@ -10,7 +10,6 @@ from swarmdrill._internal.base.messages import join_messages, message, quoted
 from swarmdrill._internal.commands.upgrade.attribution import rollback_failures
 from swarmdrill._internal.commands.upgrade.job import StopCause, UpgradeStopped
 from swarmdrill._internal.commands.upgrade.procedure.end_state import SwarmSettings
-from swarmdrill._internal.commands.upgrade.procedure.nodes import require_packages_offered
 from swarmdrill._internal.commands.upgrade.watch import Sighting
 from swarmdrill._internal.execution.health import read_drill_health, require_healthy_lab
 from swarmdrill._internal.execution.steps import StepRun
@@ -42,7 +41,6 @@ def blame_failed_step(
     if any(run.result.connection_lost for run in runs) and not rebooted:
         raise LabBroken(join_messages(texts))
     require_step_needs_met(runs, context.declared)
-    require_packages_offered(runs)
     require_healthy_lab(context.cluster, texts, reasons=rollback_failures(reasons))
     bugs = [*read_drill_health(context.cluster, reasons, runs).docker]
     bugs += [*_find_misnamed_nodes(runs, sightings, node_ids)] or _find_passing_duplicates(context, runs)

@@ -1,6 +1,5 @@
 """Make the nodes behave as servers do: apt offers Docker's packages, and no unit of the lab starts Docker."""
 
-import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -9,44 +8,20 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.background import repeating
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.commands.upgrade.engines import INSTALL_SECONDS, PACKAGE_DIRECTORY, DockerInstaller
+from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
+from swarmdrill._internal.commands.upgrade.procedure.apt_mirror import provide_mirror
 from swarmdrill._internal.execution.background import start_watcher, stop_watcher
-from swarmdrill._internal.execution.prerequisites import install_packages
-from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.lab.faults import reboot
-from swarmdrill._internal.lab.machines.build import sources
+from swarmdrill._internal.lab.machines.build import releases
 from swarmdrill._internal.lab.swarm.api.lists import IMAGES
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.swarm.engine import SOCKET
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError
-from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed
 
-# Index the staged packages, and make them apt's only source. The hook keeps the lab's own socket in a replaced unit.
-# The drop-in keeps it if a step purges or resets /etc/default/docker, which belongs to the package.
-_OFFER_PACKAGES = f"""set -e; cd {PACKAGE_DIRECTORY}
-for file in */*.deb; do
-    dpkg-deb --field "$file"
-    printf 'Filename: %s\\nSize: %s\\n' "$file" "$(stat --format=%s "$file")"
-    printf 'SHA256: %s\\n\\n' "$(sha256sum < "$file" | cut -d' ' -f1)"
-done > Packages
-rm -f /etc/apt/sources.list.d/*
-echo 'deb [trusted=yes] file:{PACKAGE_DIRECTORY} ./' > /etc/apt/sources.list
-echo 'DPkg::Post-Invoke {{ "open-own-socket 2>/dev/null && systemctl daemon-reload || true"; }};' \\
-    > /etc/apt/apt.conf.d/90swarmdrill
-printf '[Service]\\nEnvironment="DOCKER_OPTS=-H unix://{SOCKET}"\\n' \\
-    > /etc/systemd/system/docker.service.d/own-socket-default.conf
-systemctl daemon-reload
-apt-get update --quiet"""
 # This unit loads the built-in image, and for that it starts Docker at every boot.
 _DISABLE_IMAGE_LOADER = "systemctl disable --now --quiet swarmdrill-workload.service"
 _REPAIRING_WATCHER = "free-networks"
 _IMAGE_POLL_SECONDS = 2
-APT_BINDINGS = ("python3-apt",)  # for Ansible's apt module
-# The words of apt-get, and of Ansible's apt module.
-_UNKNOWN_PACKAGE = re.compile(
-    r"Unable to locate package (\S+)|Package '(\S+)' has no installation candidate|No package matching '(\S+)'"
-)
 
 
 def offer_packages(installer: DockerInstaller, original: str, target: str) -> None:
@@ -64,22 +39,8 @@ def offer_packages(installer: DockerInstaller, original: str, target: str) -> No
             )
             raise UsageProblem(problem)
         installer.stage_packages(cluster.machines, original)
-        if sources.has_apt():
-            install_packages(APT_BINDINGS, cluster, cluster.machines)
-        cluster.on_each(lambda machine: machine.run(_OFFER_PACKAGES, timeout=INSTALL_SECONDS), cluster.machines)
-
-
-def require_packages_offered(runs: Sequence[StepRun]) -> None:
-    """Raise UnmetStepNeed if one of these failed steps asked for a package that only production's sources have."""
-    for run in runs:
-        if found := _UNKNOWN_PACKAGE.search("\n".join([*run.result.error_lines, run.result.output_tail])):
-            problem = message(
-                "The step `{line}` installs {package}, but the lab's apt source has only the engines of --from and "
-                "--to. For Docker's own packages, add +docker to both versions. List any other under lab.packages.",
-                line=run.title,
-                package=next(filter(None, found.groups())),
-            )
-            raise UnmetStepNeed(problem)
+        builds = (releases.find_release(installer.build_of(name)) for name in (original, target))
+        provide_mirror(installer.context.roles, *builds)
 
 
 def leave_to_procedure(cluster: Cluster, machines: Sequence[Machine]) -> None:

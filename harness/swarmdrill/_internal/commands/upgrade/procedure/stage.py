@@ -18,6 +18,7 @@ from swarmdrill._internal.commands.upgrade.outcome import UpgradeStep
 from swarmdrill._internal.commands.upgrade.procedure import end_state
 from swarmdrill._internal.commands.upgrade.procedure.driver import Driver, Turn
 from swarmdrill._internal.commands.upgrade.procedure.failed_steps import blame_failed_step
+from swarmdrill._internal.commands.upgrade.procedure.missing_packages import unless_package_was_missing
 from swarmdrill._internal.commands.upgrade.procedure.nodes import left_to_procedure
 from swarmdrill._internal.commands.upgrade.procedure.probe_service import wait_for_probe_service, without_probe_service
 from swarmdrill._internal.commands.upgrade.procedure.quorum import EngineTimeline, ManagementHistory
@@ -70,7 +71,7 @@ class ProcedureStage:
         for turn, following in pairwise(driver.turns):
             self.results.steps.append(self._measure(turn, until=following.began))
         try:
-            with _stopping_in(last):
+            with _stopping_in(last), unless_package_was_missing(context, driver.runs):
                 problem = self._check_end_state(driver, settings)
                 step = self._check_swarm(last, problem)
         except UpgradeStopped:  # the earlier turns alone would understate what the procedure cost

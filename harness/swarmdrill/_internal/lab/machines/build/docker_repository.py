@@ -7,11 +7,17 @@ from pathlib import Path
 from swarmdrill._internal.host.tools import parse_version
 
 URL = "https://download.docker.com/linux/debian"
+INSTALLER_URL = "https://get.docker.com"
+EPOCH = "5:"  # starts the version of the engine's packages: 5:29.1.3-1~debian.12~bookworm
 # Docker Release (CE deb), 9DC8 5822 9FC7 DD38 854A E2D8 8D81 803C 0EBF CD88, as in Debian's extrepo-offline-data.
 SIGNING_KEY = Path(__file__).parents[1] / "nodes" / "docker.asc"
 # The build replaces this placeholder with the key's real path, which would otherwise change the node image's digest.
 SIGNED_BY = "[signed-by=docker.asc]"
 CONTAINERD = "containerd.io"  # the package with containerd and runc
+_ROOTLESS_EXTRAS = "docker-ce-rootless-extras"
+USUAL_PLUGINS = ("docker-buildx-plugin", "docker-compose-plugin", _ROOTLESS_EXTRAS)  # Docker's guide installs these
+PLUGINS = (*USUAL_PLUGINS, "docker-model-plugin", "docker-scan-plugin")
+PACKAGES = ("docker-ce", "docker-ce-cli", CONTAINERD, *PLUGINS)
 OLD_CONTAINERD = f"{CONTAINERD}=1.*"
 _PINNED_CONTAINERD = re.compile(r"containerd\.io=(\d+\.\d+\.\d+)(?:-.*)?")
 # 20.10.x, or MAJOR.MINOR.PATCH with a major version from 23 to 99. No number has a leading zero.
@@ -33,12 +39,21 @@ def package_patterns(version: str, containerd: str | None = None) -> tuple[str, 
 
     `containerd` is a version of containerd.io, "" for the newest, or None for the series that Docker was released with.
     """
-    # For example 5:29.1.3-1~debian.12~bookworm and 5:20.10.17~3-0~debian-bullseye.
-    pattern = f"5:{version}-*" if parse_version(version) >= (23,) else f"5:{version}~*"
+    pattern = _version_pattern(version)
     runtime = f"{CONTAINERD}={containerd}-*" if containerd else CONTAINERD
     if containerd is None and parse_version(version) < (29,):
         runtime = OLD_CONTAINERD
     return f"docker-ce={pattern}", f"docker-ce-cli={pattern}", runtime
+
+
+def plugin_pattern(name: str, version: str) -> str:
+    """Return apt's pattern for one of `PLUGINS`. Only the rootless extras have the engine's version."""
+    return f"{name}={_version_pattern(version)}" if name == _ROOTLESS_EXTRAS else name
+
+
+def _version_pattern(version: str) -> str:
+    # For example 5:29.1.3-1~debian.12~bookworm and 5:20.10.17~3-0~debian-bullseye.
+    return f"{EPOCH}{version}-*" if parse_version(version) >= (23,) else f"{EPOCH}{version}~*"
 
 
 def pinned_containerd(patterns: Iterable[str]) -> str:

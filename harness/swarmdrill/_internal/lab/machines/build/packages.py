@@ -3,13 +3,17 @@
 import hashlib
 import re
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
+lazy from http.client import HTTPException
+lazy from urllib.request import urlopen
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.lab.machines.build import releases, sandbox, sources
+from swarmdrill._internal.host import docker_mirror
+from swarmdrill._internal.lab.machines.build import docker_repository, releases, sandbox, sources
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 
 # The runtime dependencies that Debian packages separately from its engine.
@@ -47,6 +51,48 @@ def _download_engine(release: EngineRelease, scratch: Path) -> Path:
     return directory
 
 
+def download_plugin_packages(release: EngineRelease) -> tuple[Path, ...]:
+    """Return the .deb files that Docker's repository has for a release besides its engine, such as Compose."""
+    if not release.is_from_docker or release.base or not sources.has_apt():
+        return ()
+    return _download_once(("plugins", release), partial(_download_plugins, release))
+
+
+def _download_once(key: object, download: Callable[[Path], Path]) -> tuple[Path, ...]:
+    """Return the .deb files cached under `key`. `download` gets a scratch directory, and returns theirs."""
+    cache = releases.engines_directory() / f"packages-{hashlib.sha256(repr(key).encode()).hexdigest()[:12]}"
+    if not cache.exists():
+        with sandbox.build_lock() as scratch:
+            if not cache.exists():
+                cache.parent.mkdir(exist_ok=True)
+                download(scratch).rename(cache)
+    return tuple(sorted(cache.glob("*.deb")))
+
+
+def _download_plugins(release: EngineRelease, scratch: Path) -> Path:
+    directory = Path(tempfile.mkdtemp(dir=scratch))
+    apt = sources.open_repository_apt(release, scratch)
+    patterns = []
+    for name in docker_repository.PLUGINS:
+        pattern, versions = docker_repository.plugin_pattern(name, release.version), apt.versions(name)
+        if release.version in versions or (versions and pattern == name):
+            patterns.append(pattern)
+    if patterns:
+        apt.run("apt-get", "download", *patterns, cwd=directory)
+    return directory
+
+
+def download_installer() -> str:
+    """Return Docker's installation script, or a mirror's install.sh; empty if it is unavailable."""
+    site = docker_mirror.repository_url(docker_repository.URL)
+    url = docker_repository.INSTALLER_URL if site == docker_repository.URL else f"{site.rstrip('/')}/install.sh"
+    try:
+        with urlopen(url, timeout=10) as response:
+            return str(response.read().decode())
+    except OSError, HTTPException, UnicodeError:
+        return ""
+
+
 def require_apt() -> None:
     if not sources.has_apt():
         problem = message(
@@ -56,26 +102,27 @@ def require_apt() -> None:
         raise UsageProblem(problem)
 
 
-def download_tool_packages(release: EngineRelease, names: Sequence[str], dpkg_status: str) -> tuple[Path, ...]:
+def download_tool_packages(
+    release: EngineRelease, names: Sequence[str], dpkg_status: str, *, skip_unknown: bool = False
+) -> tuple[Path, ...]:
     """Return the .deb files that install the packages `names` on a node, downloading and caching them on first use.
 
     `dpkg_status` is the text of the node's /var/lib/dpkg/status. Raises UsageProblem if apt cannot resolve the names,
-    and LabBroken if the download fails.
+    and LabBroken if the download fails. With `skip_unknown`, names that the suite lacks are left out.
     """
-    key = hashlib.sha256(repr((release.suite, sorted(names), dpkg_status)).encode()).hexdigest()[:12]
-    cache = releases.engines_directory() / f"packages-{key}"
-    if not cache.exists():
-        with sandbox.build_lock() as scratch:
-            if not cache.exists():
-                cache.parent.mkdir(exist_ok=True)
-                _download_tools(release, names, dpkg_status, scratch).rename(cache)
-    return tuple(sorted(cache.glob("*.deb")))
+    download = partial(_download_tools, release, names, dpkg_status, skip_unknown=skip_unknown)
+    return _download_once((release.suite, sorted(names), dpkg_status), download)
 
 
-def _download_tools(release: EngineRelease, names: Sequence[str], dpkg_status: str, scratch: Path) -> Path:
+def _download_tools(
+    release: EngineRelease, names: Sequence[str], dpkg_status: str, scratch: Path, *, skip_unknown: bool
+) -> Path:
     """Download the packages that apt would install on a node with this status. Return their directory in `scratch`."""
     require_apt()
     apt = sources.open_debian_apt(release, scratch)
+    if skip_unknown:
+        known = apt.run("apt-cache", "pkgnames").split()
+        names = [name for name in names if name in known]
     status = scratch / "status"
     status.write_text(dpkg_status, encoding="utf-8")
     options = (f"--option=Dir::State::Status={status}", "--simulate", "--no-install-recommends", "--no-upgrade")

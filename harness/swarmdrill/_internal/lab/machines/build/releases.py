@@ -7,7 +7,7 @@ custom engine: files that the user supplied, stored with a one-entry catalogue i
 import hashlib
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -106,7 +106,7 @@ def known_releases() -> dict[str, EngineRelease]:
     releases = {**builtin_releases(), **user_releases(), **custom}
     used_versions = sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS_DIRECTORY}/*"))
     for name in used_versions:
-        if _is_docker_repository_name(name) and name not in releases:
+        if is_docker_repository_name(name) and name not in releases:
             releases[name] = _release_from_docker_repository(name)
     return releases
 
@@ -148,7 +148,7 @@ def find_release(name: str) -> EngineRelease:
     releases = _read_catalogue(file) if is_custom_engine else {**builtin_releases(), **user_releases()}
     if name in releases:
         return releases[name]
-    if _is_docker_repository_name(name):
+    if is_docker_repository_name(name):
         return _release_from_docker_repository(name)
     problem = message(
         "Docker Engine '{version}' is not in the catalogue; choose one of {known:,}, "
@@ -159,7 +159,7 @@ def find_release(name: str) -> EngineRelease:
     raise UsageProblem(problem)
 
 
-def _is_docker_repository_name(name: str) -> bool:
+def is_docker_repository_name(name: str) -> bool:
     match = _REPOSITORY_NAME.fullmatch(name)
     return match is not None and docker_repository.is_full_version(match["version"])
 
@@ -179,6 +179,11 @@ def _release_from_docker_repository(name: str) -> EngineRelease:
         origin=f"{url} {suite}",
         archive=_SUITE_SNAPSHOTS.get(suite, ""),
     )
+
+
+def for_suite(release: EngineRelease, suite: str) -> EngineRelease:
+    """Return a release of Docker's repository as it is built for another Debian suite."""
+    return replace(release, suite=suite, repository=release.repository.replace(f" {release.suite} ", f" {suite} "))
 
 
 def _read_catalogue(file: Path) -> dict[str, EngineRelease]:

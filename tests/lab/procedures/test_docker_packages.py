@@ -1,0 +1,51 @@
+"""Operators' procedures with Docker's own packages, against a look-alike of its repository (CONTRIBUTING.md)."""
+
+import json
+from collections.abc import Iterator
+
+import pytest
+from lookalike.contents import NEW, OLD
+from lookalike.repository import serving
+
+from product.checkout import PROVIDER, ROOT
+from product.running import Product
+
+pytestmark = [
+    pytest.mark.nightly,
+    pytest.mark.skipif(PROVIDER != "docker", reason="it would build two boxes"),
+    pytest.mark.xdist_group("look-alike"),
+]
+CASES = ROOT / "tools/nightly/upgrades/docker_ce"
+PORT = 8643  # the URL is part of the node image's digest, so a fixed port avoids rebuilds
+
+
+@pytest.fixture(scope="module")
+def repository() -> Iterator[dict[str, str]]:
+    with serving(ROOT / ".swarmdrill/lookalike", PORT) as variables:
+        yield variables
+
+
+# Each drill's exit code, and the cause of its NO-GO or the words of its error.
+EXPECTED = {
+    "apt-upgrade-checklist/drill": (0, ""),
+    "patch-all-reboot-one/drill": (1, "majority-stopped"),
+    "pinned-role/drill": (0, ""),
+    "one-manager/docker-upgrade-command": (0, ""),
+    "one-manager/move-to-docker-ce": (0, ""),
+    "one-manager/repository-tasks": (0, ""),
+    "one-manager/ubuntu-pin": (2, "Change the pin to 'docker-ce=5:28.5.2-*'"),
+    "one-manager/unknown-suite": (2, "/linux/ubuntu/dists/wilma/"),
+}
+
+
+@pytest.mark.parametrize("case", EXPECTED)
+def test_procedure_gets_its_result(product: Product, repository: dict[str, str], case: str) -> None:
+    status, words = EXPECTED[case]
+    reports = product.tmp_path / "reports"
+    options = (f"--from={OLD}", f"--to={NEW}+docker", f"--drill={CASES / case}.yaml", f"--reports-dir={reports}")
+    process = product.swarmdrill("upgrade", *options, seconds=1500, **repository)
+    assert process.returncode == status, process.stdout + process.stderr
+    if status == 1:
+        assert words in json.loads((reports / "upgrade.json").read_bytes())["causes"]
+    elif status == 2:
+        assert words in " ".join(process.stderr.split())
