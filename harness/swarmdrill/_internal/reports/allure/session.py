@@ -14,10 +14,10 @@ from typing import Any
 from swarmdrill._internal.base.errors import ClaimRefuted, ClaimUnexpectedlyHeld, ConditionNotMet, LabBroken, NotProven
 from swarmdrill._internal.base.settings import Settings, process_environment
 
-_ANY_TEXT = r"[\s\S]*"  # unlike `.*`, it matches newlines too
-
 # It loads only on POSIX systems.
 lazy from swarmdrill._internal.base.directories import write_atomically
+
+_ANY_TEXT = r"[\s\S]*"  # unlike `.*`, it matches newlines too
 
 
 @dataclass(frozen=True)

@@ -105,6 +105,16 @@ def test_restored_data_is_measured_for_the_next_night(verify):
     assert verify.report["sizes"][0]["amount"] == 3
 
 
+@pytest.mark.parametrize(("users", "has_passed"), [("41117", True), ("7", False)])
+def test_result_lists_only_the_checks_that_passed(verify, users, has_passed):
+    verify.run(users=users)
+    passed = "\n".join(verify.report["passed_checks"])
+    assert "app_db, app_web" in passed
+    assert "app_data holds restored files" in passed
+    assert ("The query" in passed) is has_passed
+    assert "private log" not in passed
+
+
 def test_failed_step_fails_and_ends_the_restore(verify):
     assert verify.run(restore=[FAIL, *RESTORE]) == [1, "step-failed"]
     assert USERS_FILE not in verify.daemon.files

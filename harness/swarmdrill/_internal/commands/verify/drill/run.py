@@ -29,10 +29,12 @@ from swarmdrill._internal.commands.verify.drill.next_start import add_next_start
 from swarmdrill._internal.commands.verify.drill.observer import RealBackupObserver
 from swarmdrill._internal.commands.verify.drill.opened_files import OpenWatch
 from swarmdrill._internal.commands.verify.drill.placeholders import blame_placeholders
+from swarmdrill._internal.commands.verify.drill.progress import showing_progress
 from swarmdrill._internal.commands.verify.drill.readings import StoreReader
 from swarmdrill._internal.commands.verify.drill.request import (
     RealBackupRequest,
 )
+from swarmdrill._internal.commands.verify.drill.scope import list_passed_checks
 from swarmdrill._internal.commands.verify.drill.sizes import SizeReader
 from swarmdrill._internal.commands.verify.drill.verdict import (
     REAL_BACKUP_CHECKS,
@@ -84,6 +86,7 @@ class RealBackupOutcome:
     restored_bytes: int | None = None
     sizes: Sequence[StoreSize] = ()
     newest_files: Sequence[NewestFile] = ()
+    passed_checks: Sequence[Message] = ()
     unopened_files: frozenset[Path] = frozenset()  # those of the request's `watched_files` that the restore did not use
     query_times: dict[str, float] = field(default_factory=dict)  # what each query with a `max_age` printed
     is_hindered_by_mount: bool = False  # whether the restore may go differently on a copy of the backup
@@ -159,10 +162,11 @@ def _restore_and_judge(
     restore_began = time.time()
     images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)  # gives the nodes their images
     shortener = IntervalShortener(on_shortened=concealer.declare_public)
-    with images.running(), trace.phase("restore"):
-        step_runs = _run_restore_steps(request, roles, outcome.notes, shortener)
-        outcome.restore_seconds = time.time() - restore_began
-    early_readings.have_steps_ended = True
+    with showing_progress(cluster.machines, declared):
+        with images.running(), trace.phase("restore"):
+            step_runs = _run_restore_steps(request, roles, outcome.notes, shortener)
+            outcome.restore_seconds = time.time() - restore_began
+        early_readings.have_steps_ended = True
     step_findings = [*check_steps(step_runs)]
     outcome.judgement = Judgement(step_findings)  # provisional: stands only if the lab fails before the end
     outcome.is_hindered_by_mount = supplied.has_hindered(step_runs)
@@ -185,11 +189,16 @@ def _restore_and_judge(
             outcome.newest_files = observer.data.find_newest_files()
         if not without_warnings(checkpoint.assess().failures):
             size_reader = SizeReader(store_reader, early_readings, request.private_log)
-            outcome.sizes = size_reader.read(observer.data.copies, images.stand_ins)
+            with trace.phase("measure the restored data"):
+                outcome.sizes = size_reader.read(observer.data.copies, images.stand_ins)
         if not checkpoint.assess().problems:
             checkpoint = add_next_start(checkpoint, observer, declared, request.private_log)
         limitations += _find_service_limitations(checkpoint.observation, observer)
         _log_failed_tasks(request, cluster, checkpoint)
+        failed_subjects = [failure.subject for failure in checkpoint.assess().failures]
+        outcome.passed_checks = [
+            *map(concealer.conceal_text, list_passed_checks(checkpoint.observation, failed_subjects))
+        ]
         if leader := checkpoint.observation.leader:
             outcome.notes += describe_unenforced_limits(cluster.machine(leader))
         if expectations := checkpoint.observation.expectations:

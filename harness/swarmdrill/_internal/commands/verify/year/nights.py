@@ -83,7 +83,7 @@ def group_by_drill(runs: Mapping[str, Night], now: datetime) -> list[list[Night]
     """Return the last year's runs of each drill and swarm, oldest first. `runs` are by digest, oldest first."""
     groups: dict[tuple[str, str, str], list[Night]] = {}
     taken: set[str] = set()
-    for newest in reversed(runs):
+    for newest in reversed([*runs]):
         last = runs[newest]
         identity = (last.name, last.origin.drill_file, last.origin.backup_directory)  # it bridges a missing result
         for digest, _ in store.walk_back(runs, newest):
