@@ -10,7 +10,9 @@ import pytest
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import main
 from swarmdrill._internal.commands.upgrade.preflight.sources import context
+from swarmdrill._internal.commands.upgrade.preflight.sources.drill import read_drill_stacks, with_declared_pins
 from swarmdrill._internal.host import client
+from swarmdrill._internal.request.drill_file import UpgradeDrill, read_drill
 
 API = json.loads((Path(__file__).with_name("recorded") / "api.json").read_bytes())
 STACK = """\
@@ -136,3 +138,16 @@ def test_stacks_with_the_same_file_name_are_told_apart(run):
     output = run("upgrade --to=28.5.2 --current=26.1.5 --drill=drill.yaml")
     assert "a_web, b_web (local-volume-unpinned" in output
     assert output.count("(iptables-raw-table") == 1
+
+
+@pytest.mark.parametrize(("labelled", "is_pinned"), [(["manager1"], True), (["manager1", "worker1"], None), ([], None)])
+def test_rehearsal_knows_which_services_the_drills_nodes_pin(run, labelled, is_pinned):
+    Path("compose.yaml").write_text(
+        "services: {db: {image: x, deploy: {placement: {constraints: [node.labels.a==b]}}}}"
+    )
+    Path("drill.yaml").write_text(
+        json.dumps(DRILL | {"lab": {"nodes": {name: {"labels": {"a": "b"}} for name in labelled}}})
+    )
+    drill = read_drill(Path("drill.yaml"), model=UpgradeDrill)
+    (facts,) = read_drill_stacks(drill, {})
+    assert with_declared_pins(facts, drill, {}).is_pinned(facts.services[0]) is is_pinned

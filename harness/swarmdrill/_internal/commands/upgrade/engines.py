@@ -224,14 +224,18 @@ class DockerInstaller:
         finally:
             if self.image_tracker:
                 self.image_tracker.note_engine_change(machines)
-        if self.image_tracker:
-            self.image_tracker.reload_lost_images(machines)
+        self._reload_images(machines)
+
+    def _reload_images(self, machines: Sequence[Machine]) -> None:
+        if self.image_tracker and (nodes := self.image_tracker.select_nodes_to_reload(machines)):
+            self.actions.repairs.append(message("lost images were loaded again on {machines:,}", machines=nodes))
+            self.image_tracker.reload_lost_images(nodes)
 
     def reload_lost_images(self, machines: Sequence[Machine]) -> None:
         """Load the images that the nodes' engines have lost, if they run. Raises ConditionNotMet."""
         if self.image_tracker:
             self.image_tracker.note_engine_change(machines)
-            self.image_tracker.reload_lost_images(machines)
+        self._reload_images(machines)
 
     def require_running(self, machine: Machine, log_position: int) -> None:
         """Raise ConditionNotMet, with the engine's last words since `log_position`, unless it runs."""

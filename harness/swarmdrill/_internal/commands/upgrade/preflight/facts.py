@@ -30,6 +30,7 @@ class SwarmFacts:
     state_bytes: int | None = None  # the size of the swarm's objects in a Raft snapshot; known only from backups
     services_with_env_file: Sequence[str] = ()  # in a Compose file, whose other files are not read
     external_volumes: Sequence[str] = ()  # in a Compose file, which does not have their settings
+    pinned_services: Sequence[str] = ()  # in a Compose file, those that only one of the drill's nodes can run
 
     @property
     def is_unreadable(self) -> bool:
@@ -40,7 +41,7 @@ class SwarmFacts:
         """Whether at most one node can run the service; None if that depends on unknown nodes."""
         parsed = map(Constraint.parse, constraints(service))
         equality_keys = {each.key for each in parsed if each.operator == "=="}
-        if equality_keys & {"node.id", HOSTNAME}:
+        if equality_keys & {"node.id", HOSTNAME} or service["Spec"].get("Name") in self.pinned_services:
             return True
         if not self.nodes:
             return None if equality_keys else False

@@ -4,13 +4,14 @@ from collections.abc import Mapping
 from copy import deepcopy
 from dataclasses import replace
 
-from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
+from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts, constraints
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import with_shared_storage
 from swarmdrill._internal.commands.upgrade.preflight.sources.stack import describe_stack
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.drill_file import LoadedDrill
-from swarmdrill._internal.request.stacks.loading import load_stack
+from swarmdrill._internal.request.stacks import placement
+from swarmdrill._internal.request.stacks.loading import interpolated_nodes, load_stack
 
 
 def read_drill_stacks(drill: LoadedDrill, environment: Mapping[str, str]) -> list[SwarmFacts]:
@@ -38,6 +39,17 @@ def describe_drill_stacks(drill: LoadedDrill, stacks: Mapping[str, ComposeFile])
         external_volumes=sorted({name for part in parts for name in part.external_volumes}),
     )
     return [swarm]
+
+
+def with_declared_pins(facts: SwarmFacts, drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> SwarmFacts:
+    """Note the services whose constraints select one entry of `lab.nodes`."""
+    nodes = placement.lab_nodes(placement.MAX_MANAGERS, placement.MAX_WORKERS, interpolated_nodes(drill.spec, stacks))
+    pinned = []
+    for service in facts.services:
+        model = {"deploy": {"placement": {"constraints": constraints(service)}}}
+        if placement.host_selectors(model) and len(placement.eligible_nodes(model, nodes)) == 1:
+            pinned.append(service["Spec"]["Name"])
+    return replace(facts, pinned_services=pinned)
 
 
 def _with_prefix(prefix: str, facts: SwarmFacts) -> SwarmFacts:
