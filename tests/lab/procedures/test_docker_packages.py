@@ -4,9 +4,9 @@ import json
 from collections.abc import Iterator
 
 import pytest
+
 from lookalike.contents import NEW, OLD
 from lookalike.repository import serving
-
 from product.checkout import PROVIDER, ROOT
 from product.running import Product
 
