@@ -13,8 +13,8 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.base.text import escape_unprintable
 from swarmdrill._internal.cli.certify.flags import CertificatesOptions
+from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
-from swarmdrill._internal.cli.verify.age_option import DEFAULT_MAX_AGE, parse_age_limit
 from swarmdrill._internal.commands.certify.certificate import latest_runs, listing, metrics
 from swarmdrill._internal.commands.certify.certificate.listing import ListedCertificate
 from swarmdrill._internal.commands.verify.history import (
@@ -32,6 +32,8 @@ from swarmdrill._internal.reports.signed_results import HISTORY_DIRECTORY, VERIF
 
 # Only --page needs it.
 lazy from swarmdrill._internal.commands.verify.year import document as year
+
+_NIGHTLY_MAX_AGE = "26h"  # a day, and time for the next run to end
 
 
 @dataclass(frozen=True)
@@ -55,7 +57,7 @@ def run(options: CertificatesOptions, settings: Settings) -> ExitStatus:
 
 
 def _check(options: CertificatesOptions, settings: Settings) -> ExitStatus:
-    max_age = parse_age_limit(options.max_age) if options.max_age else None
+    max_age = _parse_limit(options.max_age or "any")
     certificates, verifications = _read_chains(options.key, settings)
     metrics_file = MetricsFile(Path(options.metrics or ""), "swarmdrill_certificate")
     problem_count = len(certificates.problems) + len(verifications.problems)
@@ -66,13 +68,17 @@ def _check(options: CertificatesOptions, settings: Settings) -> ExitStatus:
     has_passed = _check_certificates(certificates, check, needs_one=needs_certificate)
     if verifications != Chain():
         # A night on a read-only disk, or one on which the job never starts, leaves no trace but the age.
-        max_age = parse_age_limit(options.max_age or DEFAULT_MAX_AGE)
+        max_age = _parse_limit(options.max_age or _NIGHTLY_MAX_AGE)
         has_passed &= _check_verifications(verifications, replace(check, max_age=max_age))
     if options.metrics:
         metrics_file.write()
     if options.page:
         year.write_page(options.page, settings.reports_dir, _read_key(options.key, settings), "--page")
     return ExitStatus.GOOD if has_passed else ExitStatus.FAILED
+
+
+def _parse_limit(text: str) -> timedelta | None:
+    return None if text == "any" else parse_max_age(text, "26h, 7d or any")
 
 
 def _read_chains(key_path: Path | None, settings: Settings) -> tuple[Chain[ListedCertificate], Chain[PastRun]]:
