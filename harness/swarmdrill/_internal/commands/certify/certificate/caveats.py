@@ -105,8 +105,11 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
         yield message("not proven: {name}", name=_abbreviate(names))
     if names := [each for each in untested if each not in certificate.unproven]:
         yield message("not tested: {names}", names=_abbreviate(names))
-    # A store with a detail is exempt by its nature. The others are the user's choice, which an auditor must see.
-    if names := _name_rows([row for row in non_image_rows if not row.detail], Coverage.EXCLUDED):
+    # An auditor must see what the user chose to exclude. A store with a detail is exempt by its nature instead, and
+    # the assumptions already name one that holds the backup.
+    assumed = {word.rstrip(",") for assumption in certificate.assumptions for word in assumption.split()}
+    chosen = [row for row in non_image_rows if not row.detail and row.name not in assumed]
+    if names := _name_rows(chosen, Coverage.EXCLUDED):
         yield message("not tested (excluded): {names}", names=_abbreviate(names))
     if objects := certificate.untested_objects:
         yield message("not tested: losing the swarm's state, which alone has {names}", names=_abbreviate(objects))
