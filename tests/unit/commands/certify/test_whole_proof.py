@@ -12,6 +12,7 @@ from swarmdrill._internal.agent.protocol import CopyReport
 from swarmdrill._internal.commands.certify.certificate import metrics, page, summary
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, build_certificate
 from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
+from swarmdrill._internal.judge.results import Coverage, CoverageRow
 from swarmdrill._internal.reports.metrics_file import MetricsFile
 from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
@@ -72,6 +73,15 @@ def test_data_that_no_disaster_destroys_is_not_proven(drill, settings, verdict, 
     assert "Back" not in text
     assert GREEN not in page.render_badge(certificate)
     assert unproven_metric(certificate) == 1
+
+
+def test_summary_names_an_excluded_store_but_not_an_exempt_one(drill):
+    drill.run(version=2, disasters=[SPARING, "worker-lost"], **WITHOUT_DATA)
+    excluded = CoverageRow("volume", "app_cache", Coverage.EXCLUDED)
+    exempt = CoverageRow("volume", "app_run", Coverage.EXCLUDED, "It holds temporary files")
+    _, text = certify(replace(drill.outcome, coverage=(excluded, exempt)))
+    assert "not tested (excluded): volume app_cache" in text
+    assert "app_run" not in text
 
 
 def test_another_disaster_of_the_file_can_test_the_data(drill):
