@@ -49,7 +49,7 @@ def list_passed_checks(now: Observation, failed_subjects: Iterable[str]) -> Iter
         yield message("These services run: {names:,}", names=services)
     for name, probe in (now.probes or {}).items():
         if name not in failed and probe.good >= max(probe.wanted, 1):
-            yield message("The probe {probe} passes", probe=name)
+            yield message("The probe `{probe}` passes", probe=name)
     yield from dict.fromkeys(_list_passed_data_checks(now.expectations, failed))
 
 
@@ -64,4 +64,4 @@ def _list_passed_data_checks(expectations: Expectations, failed: set[str]) -> It
             yield message("{name} has rows, and no check of it found damage", name=name)
     for query in expectations.queries or ():
         if query.outcome is QueryOutcome.MET and query.name not in failed:
-            yield message("The query {query} in {service} meets its limits", query=query.name, service=query.service)
+            yield message("The query `{query}` in {service} meets its limits", query=query.name, service=query.service)
