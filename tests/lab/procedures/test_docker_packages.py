@@ -49,3 +49,27 @@ def test_procedure_gets_its_result(product: Product, repository: dict[str, str],
         assert words in json.loads((reports / "upgrade.json").read_bytes())["causes"]
     elif status == 2:
         assert words in " ".join(process.stderr.split())
+
+
+@pytest.mark.parametrize(
+    ("case", "causes", "rollback_words"),
+    [
+        ("held-packages/drill", [], ["apt-mark unhold ", f" docker-ce=5:{OLD}-", "apt-mark hold ", "On swarm-m1"]),
+        ("own-rollback/releases-holds", [], ["apt-mark unhold docker-ce docker-ce-cli", "Worked"]),
+        ("own-rollback/forgets-holds", ["own-rollback-failed"], ["This failed in the lab"]),
+    ],
+    ids=["held-packages", "rollback-releases-holds", "rollback-forgets-holds"],
+)
+def test_ticket_records_the_rollback(
+    product: Product, repository: dict[str, str], case: str, causes: list[str], rollback_words: list[str]
+) -> None:
+    reports = product.tmp_path / "reports"
+    options = (f"--from={OLD}", f"--to={NEW}", f"--drill={CASES / case}.yaml", f"--reports-dir={reports}")
+    process = product.swarmdrill("upgrade", *options, seconds=1500, **repository)
+    assert process.returncode == (1 if causes else 0), process.stdout + process.stderr
+    outcome = json.loads((reports / "upgrade.json").read_bytes())
+    assert outcome["causes"] == causes
+    downgrade = outcome["way_back"][0]
+    assert (downgrade["works"], downgrade["replacement_reason"]) == (not causes, "")
+    rollback = (reports / "upgrade.md").read_text(encoding="utf-8").partition("## Rollback")[2]
+    assert [words for words in rollback_words if words not in rollback] == []
