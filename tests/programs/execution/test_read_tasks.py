@@ -18,7 +18,7 @@ def test_a_control_groups_process_is_read_without_its_environment():
     result = subprocess.run(command, capture_output=True, check=True)
     readings = json.loads(result.stdout)
     assert readings.keys() == {group}
-    assert readings[group].keys() <= {"limits", "status", "mountinfo", "net/fib_trie", "net/if_inet6"}
+    assert readings[group].keys() <= {"limits", "status", "mountinfo", "net/fib_trie", "net/if_inet6", "node-limits"}
     task = parse_task(readings[group])
     assert {kind for kind, _ in task} == set(TaskProperty)
     assert (TaskProperty.SOFT_LIMIT, "open files") in task

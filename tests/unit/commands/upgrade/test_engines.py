@@ -2,6 +2,7 @@
 
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -39,7 +40,7 @@ def test_node_that_cannot_be_replaced_in_a_rollback_is_a_lab_failure(monkeypatch
 
     monkeypatch.setattr(DockerInstaller, "build_replacement_image", refuse)
     with pytest.raises(LabBroken, match="it does not install"):
-        DockerInstaller(NO_CONTEXT, {}).replace_nodes([], "26.1.5")
+        DockerInstaller(Mock(), {}).replace_nodes([], "26.1.5")
 
 
 # `watch_results`: the seconds without a leader during the installation and during the restart. None: no election.

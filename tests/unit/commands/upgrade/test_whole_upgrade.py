@@ -132,6 +132,19 @@ def test_packages_that_do_not_fit_need_a_provider_that_replaces_nodes(upgrade, c
     assert upgrade.run() == [status]
 
 
+def test_downgrade_that_apt_refuses_is_not_reported_as_having_worked(upgrade):
+    def refuse(_):
+        raise ShellError("E: Held packages were changed")
+
+    upgrade.project.provider.capabilities = {ENGINE_CHANGE}
+    upgrade.project.handlers.add(rf".* --simulate \S+/{OLD}/\S+", refuse)
+    assert upgrade.run() == [0]
+    assert "Held packages were changed" in upgrade.report["way_back"][0]["replacement_reason"]
+    downgrade = Path("reports/upgrade.md").read_text().partition("## Rollback")[2].partition("\n2. ")[0]
+    assert "Replace the nodes" in downgrade
+    assert "Worked" not in downgrade
+
+
 def test_lost_images_are_loaded_again_and_become_an_assumption(upgrade):
     upgrade.packages.effects[NEW] = lambda daemon: daemon.images.clear()
     assert upgrade.run() == [0]
