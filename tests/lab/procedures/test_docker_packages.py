@@ -9,6 +9,7 @@ from lookalike.contents import NEW, OLD
 from lookalike.repository import serving
 from product.checkout import PROVIDER, ROOT
 from product.running import Product
+from swarmdrill._internal.lab.machines.build import releases
 
 pytestmark = [
     pytest.mark.nightly,
@@ -23,6 +24,8 @@ PORT = 8643  # the URL is part of the node image's digest, so a fixed port avoid
 def repository() -> Iterator[dict[str, str]]:
     with serving(ROOT / ".swarmdrill/lookalike", PORT) as variables:
         yield variables
+    for name in (OLD, NEW):  # else `swarmdrill engines` would list the look-alike's
+        (releases.engines_directory() / "from-docker" / f"{name}+docker").unlink(missing_ok=True)
 
 
 # Each drill's exit code, and the cause of its NO-GO or the words of its error.

@@ -439,6 +439,8 @@ UBUNTU_PIN = "5:28.5.2-1~ubuntu.24.04~noble"
         (f"E: Version '{UBUNTU_PIN}' for 'docker-ce' was not found", "Change the pin to 'docker-ce=5:28.5.2-*'"),
         (f'"no available installation candidate for docker-ce={UBUNTU_PIN}"', "'docker-ce=5:28.5.2-*'"),
         ("E: Version '5:27.3.1*' for 'docker-ce' was not found", "offers only 5:28.5.2-1~debian.12~bookworm"),
+        ("ERROR! couldn't resolve module/action 'community.docker.docker_node'", "List `ansible` under"),
+        ("bash: add-apt-repository: command not found", "Add software-properties-common"),
         ("curl: (6) Could not resolve host: files.example.com", "cannot offer (files.example.com)"),
     ],
 )

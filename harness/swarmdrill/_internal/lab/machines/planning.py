@@ -144,6 +144,10 @@ def _prepare_client_image(settings: Settings, provider: Provider, release: Engin
             name=provider.name,
         )
         raise UsageProblem(problem)
+    has_ansible = not {"ansible", "ansible-core"}.isdisjoint(settings.client)
+    if has_ansible and release.is_from_docker and release.suite == "bookworm" and not release.base:
+        # Debian 12's Ansible 2.14 lacks deb822_repository, with which roles add Docker's repository.
+        release = replace(release, suite="trixie")
     return provider.prepare(replace(release, packages=(*release.packages, *settings.client)))
 
 

@@ -29,11 +29,13 @@ _OFFERED_TOOLS = (
     *("python3-setuptools", "python3-venv", "python3-yaml", "software-properties-common", "unzip", "virtualenv"),
 )
 # The nodes' own source of Docker's packages is not below /linux/debian, because apt refuses two sources with one URL
-# and different keys. mmdebstrap's options would keep apt from installing recommended packages.
+# and different keys. mmdebstrap's options would keep apt from installing recommended packages. Its queries
+# for SRV records would be reported as blocked traffic.
 _CONFIGURE_APT = """set -e; cd /etc/apt
 install -D -m 644 /dev/stdin keyrings/docker.asc
 cp keyrings/docker.asc trusted.gpg.d/swarmdrill.asc
 rm -f sources.list.d/* apt.conf.d/99mmdebstrap
+echo 'Acquire::EnableSrvRecords "false";' > apt.conf.d/90swarmdrill
 echo 'deb http://{address}/debian {suite} main' > sources.list
 echo 'deb https://{host}/linux/lab {suite} stable' > sources.list.d/docker.list
 apt-get update --quiet --error-on=any"""
@@ -84,7 +86,7 @@ def _select_build_for_suite(release: EngineRelease, suite: str) -> EngineRelease
 
 
 def _download_whole_set(release: EngineRelease) -> Sequence[Path]:
-    return (*packages.download_engine_packages(release), *packages.download_plugin_packages(release))
+    return (*packages.download_engine_packages(release), *packages.download_companion_packages(release))
 
 
 def _name_of(deb: Path) -> str:
@@ -99,7 +101,7 @@ def _list_usual_additions(original: EngineRelease) -> Iterator[str]:
     """Yield apt's patterns for what a server with this engine has, and a node's image lacks."""
     if sources.has_apt():
         yield from _INSTALLED_TOOLS
-    for name in map(_name_of, packages.download_plugin_packages(original)):
+    for name in map(_name_of, packages.download_companion_packages(original)):
         if name in docker_repository.USUAL_PLUGINS:
             yield f"'{docker_repository.plugin_pattern(name, original.version)}'"
 

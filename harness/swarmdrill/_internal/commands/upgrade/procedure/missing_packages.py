@@ -30,11 +30,13 @@ _UNKNOWN_HOST = re.compile(
     r"(?:Could not resolve host: |(?:Temporary failure resolving|Could not resolve|resolve host address) \W)"
     r"([\w-]+(?:\.[\w-]+)+)"
     r"|urlopen error \[Errno -[23]\].*?https?://([\w.-]+)|https?://([\w.-]+).*?urlopen error \[Errno -[23]\]"
-    r"|(keyserver) receive failed|No matching distribution found for (\S+)"
+    r"|(keyserver) receive failed|No matching distribution found for (\S+)|error: (externally-managed-environment)"
 )
+_NO_ADD_APT_REPOSITORY = re.compile("(add-apt|apt-add)-repository: (command )?not found")  # Ubuntu installs it
+_UNKNOWN_MODULE = re.compile(r"couldn't resolve module/action '([\w.]+)'")
 _KEY_CHECKSUM = re.compile(r"The checksum for \S+ did not match 1500c1f56fa9e26b")  # the SHA-256 of Docker's key file
 # For grep, to find those lines in a long output.
-_PRESELECTION = "candidate|not found|locate|matching|installable|resolv|urlopen|keyserver|checksum"
+_PRESELECTION = "candidate|not found|locate|matching|installable|resolv|urlopen|keyserver|checksum|externally"
 
 
 @contextmanager
@@ -86,6 +88,17 @@ def _describe_lack(roles: MachineRoles, line: str, output: str) -> Message:
             return describe_unknown_version(line, found["name"], found["version"], offered)
     if found := _UNKNOWN_PACKAGE.search(output):
         return _describe_unknown_package(line, next(filter(None, found.groups())))
+    if _NO_ADD_APT_REPOSITORY.search(output):
+        return message(
+            "The step `{line}` runs add-apt-repository. Add software-properties-common to lab.packages.", line=line
+        )
+    if found := _UNKNOWN_MODULE.search(output):
+        return message(
+            "The step `{line}` needs the Ansible module {name}, which the client lacks. List `ansible` under "
+            "client.packages for the community's collections, or bring the collection with `carry`.",
+            line=line,
+            name=found[1],
+        )
     if _KEY_CHECKSUM.search(output):
         return message(
             "The step `{line}` compares Docker's key file with a checksum, but in the lab that file also has the lab's "

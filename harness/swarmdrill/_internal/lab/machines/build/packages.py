@@ -51,11 +51,13 @@ def _download_engine(release: EngineRelease, scratch: Path) -> Path:
     return directory
 
 
-def download_plugin_packages(release: EngineRelease) -> tuple[Path, ...]:
-    """Return the .deb files that Docker's repository has for a release besides its engine, such as Compose."""
-    if not release.is_from_docker or release.base or not sources.has_apt():
+def download_companion_packages(release: EngineRelease) -> tuple[Path, ...]:
+    """Return the .deb files that a server upgrades along with a release's engine, such as Docker's plugins."""
+    if release.base or release.files or not sources.has_apt():
         return ()
-    return _download_once(("plugins", release), partial(_download_plugins, release))
+    if release.is_from_docker:
+        return _download_once(("plugins", release), partial(_download_plugins, release))
+    return () if release.repository else _download_once(("tini", release), partial(_download_tini, release))
 
 
 def _download_once(key: object, download: Callable[[Path], Path]) -> tuple[Path, ...]:
@@ -79,6 +81,13 @@ def _download_plugins(release: EngineRelease, scratch: Path) -> Path:
             patterns.append(pattern)
     if patterns:
         apt.run("apt-get", "download", *patterns, cwd=directory)
+    return directory
+
+
+def _download_tini(release: EngineRelease, scratch: Path) -> Path:
+    """Debian's 28 needs tini-static, which breaks an older tini. Without this, `apt upgrade` keeps Docker back."""
+    directory = Path(tempfile.mkdtemp(dir=scratch))
+    sources.open_debian_apt(release, scratch).run("apt-get", "download", "tini", cwd=directory)
     return directory
 
 
