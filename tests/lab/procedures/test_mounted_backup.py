@@ -26,6 +26,7 @@ LAST_NIGHT = int(time.time()) - 3600
 ON_NODE = f"""set -ex
 mountpoint /srv/backup
 mountpoint {ARCHIVE}
+test -s /root/.ssh/authorized_keys -a -s /root/saved  # it had files, so this part was copied
 cd /srv/backup
 test "$(stat -c '%Y %u %a %h' nights/count-2)" = '{LAST_NIGHT} {os.getuid()} 444 2'
 chown -R 99:99 .
@@ -51,7 +52,7 @@ DRILL = {
     "servers": {"sftp": {"host": "backups", "user": "saver", "directories": ["/srv/repository"]}},
     "external": {"binds": ["/srv/backup/", "/srv/backup/nights/"]},
     "backup": [{"run": "true"}],
-    "keep": ["/srv/backup", "archive"],
+    "keep": ["/srv/backup", "archive", "/root"],
     "restore": [{"name": "on the node", "run": ON_NODE}, {"name": "in the task", "service": "tools", "run": IN_TASK}],
     "disasters": ["data-damaged"],
     "data": {
@@ -67,6 +68,7 @@ FILES = {
     "manager1/srv/backup/nights/old/count-0": (1300, 2),
     "manager1/archive/first": (1, 0),
     "manager1/archive/second": (2, 0),
+    "manager1/root/saved": (1, 0),
     "sftp/srv/repository/data/pack": (1, 0),
     "sftp/srv/repository/locks/old": (1, 0),
 }
@@ -97,11 +99,11 @@ def test_restore_may_change_and_delete_what_is_mounted(product):
 
 
 @pytest.mark.nightly
-def test_restore_that_opens_only_an_old_night_fails(product):
+def test_restore_that_opens_only_an_old_night_is_not_proven(product):
     restore = [{"run": f"cp -p /srv/backup/nights/old/count-0 {ORDERS}/count"}]
     status, result = verify(product, DRILL | {"restore": restore})
-    assert status == 1
-    assert "count-0" in json.dumps(result["findings"])
+    assert status == 3
+    assert "count-0" in json.dumps(result["unknown_causes"])
 
 
 @pytest.mark.nightly

@@ -1,5 +1,6 @@
 """Time `verify --drill` of a backup of 1 GB against a script that restores it without checks."""
 
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
@@ -11,7 +12,7 @@ def measure(scratch: Path, round_number: int) -> Values:
     """Return the wall time and processor time of both, whose order alternates."""
     require_no_default_lab()
     backup = write_backup(scratch / "backup", megabytes=1000)
-    runs = [
+    runs: list[tuple[str, Callable[[], object]]] = [
         ("real backup", partial(time_verify, backup, scratch / "reports")),
         ("real backup, script", partial(run_bare_script, PROCEDURE / "bare.sh", str(backup))),
     ]
