@@ -14,9 +14,9 @@ from fresh.machine import REPOSITORY
 from stock_host import launcher
 from stock_host.data_root import DATA_ROOT, add_image, export_image
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.commands.upgrade.procedure.nodes import APT_BINDINGS
+from swarmdrill._internal.commands.upgrade.procedure.apt_mirror import download_offered_packages
 from swarmdrill._internal.host.host import this_host
-from swarmdrill._internal.lab.machines.build import box, packages, releases, rootfs, sandbox
+from swarmdrill._internal.lab.machines.build import box, releases, rootfs, sandbox
 from swarmdrill._internal.lab.machines.containers import image
 
 # Debian 13's.
@@ -111,12 +111,7 @@ def _download_upgrade_packages(node_image: str) -> set[Path]:
     old, new = releases.find_release(ENGINE), releases.find_release(NEWER_ENGINE)
     command = this_host().docker_command("run", "--rm", "--network=none", "--entrypoint=cat", node_image, _DPKG_STATUS)
     dpkg_status = subprocess.check_output(command, encoding="utf-8")  # not stripped, since the cache's key has it
-    files = (
-        *packages.download_engine_packages(old),
-        *packages.download_engine_packages(new),
-        *packages.download_tool_packages(old, APT_BINDINGS, dpkg_status),
-    )
-    return {file.parent for file in files}
+    return {file.parent for file in download_offered_packages(old, new, dpkg_status)}
 
 
 def _base(directory: Path) -> Path:

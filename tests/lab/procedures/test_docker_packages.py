@@ -35,6 +35,7 @@ EXPECTED = {
     "pinned-role/drill": (0, ""),
     "one-manager/docker-upgrade-command": (0, ""),
     "one-manager/move-to-docker-ce": (0, ""),
+    "one-manager/own-unit": (0, ""),
     "one-manager/repository-tasks": (0, ""),
     "one-manager/ubuntu-pin": (2, "Change the pin to 'docker-ce=5:28.5.2-*'"),
     "one-manager/unknown-suite": (2, "/linux/ubuntu/dists/wilma/"),

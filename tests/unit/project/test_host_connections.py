@@ -13,6 +13,7 @@ CONNECTING_FUNCTIONS = {"connect", "connect_ex", "create_connection", "open_conn
 # Each module, and where it connects.
 DESTINATIONS = {
     "execution/images/streams.py": "an address in the lab's plan",
+    "lab/machines/build/packages.py": "the host of Docker's installation script, or the mirror that the user names",
     "lab/machines/ssh.py": "the address that Vagrant wrote into the lab's SSH configuration",
     "lab/swarm/api/http_client.py": "a Unix socket",
     "data/handover/gates.py": "a Unix socket",

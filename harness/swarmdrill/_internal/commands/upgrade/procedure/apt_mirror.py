@@ -44,12 +44,7 @@ apt-get update --quiet --error-on=any"""
 def provide_mirror(roles: MachineRoles, original: EngineRelease, target: EngineRelease) -> None:
     """Let the nodes' apt offer both engines and the usual tools. Raises UsageProblem and LabBroken."""
     cluster, client = roles.cluster, roles.client
-    target = _select_build_for_suite(target, original.suite)
-    debs = [deb for release in (original, target) for deb in _download_whole_set(release)]
-    if sources.has_apt():
-        status = cluster.machines[0].shell.quietly("cat /var/lib/dpkg/status")
-        tools = (*_INSTALLED_TOOLS, *_OFFERED_TOOLS)
-        debs += packages.download_tool_packages(original, tools, status, skip_unknown=True)
+    debs = download_offered_packages(original, target, cluster.machines[0].shell.quietly("cat /var/lib/dpkg/status"))
     places = {f"{'linux/lab' if _is_dockers(deb) else 'debian'}/{deb.name}": deb for deb in debs}
     places["docker.asc"] = docker_repository.SIGNING_KEY
     send_files([(file, place) for place, file in places.items()], ROOT, cluster, [client])
@@ -75,6 +70,17 @@ def provide_mirror(roles: MachineRoles, original: EngineRelease, target: EngineR
     cluster.on_each(configure, cluster.machines)
 
 
+def download_offered_packages(original: EngineRelease, target: EngineRelease, dpkg_status: str) -> list[Path]:
+    """Return the mirror's .deb files, for nodes that have this text in /var/lib/dpkg/status."""
+    debs: list[Path] = []
+    for release in (original, _select_build_for_suite(target, original.suite)):
+        debs += [*packages.download_engine_packages(release), *packages.download_companion_packages(release)]
+    if sources.has_apt():
+        tools = (*_INSTALLED_TOOLS, *_OFFERED_TOOLS)
+        debs += packages.download_tool_packages(original, tools, dpkg_status, skip_unknown=True)
+    return debs
+
+
 def _select_build_for_suite(release: EngineRelease, suite: str) -> EngineRelease:
     """Return Docker's build for the nodes' Debian release, if it has one, because versions are named after that."""
     if release.is_from_docker and release.suite != suite:
@@ -83,10 +89,6 @@ def _select_build_for_suite(release: EngineRelease, suite: str) -> EngineRelease
             if packages.download_engine_packages(build):
                 return build
     return release
-
-
-def _download_whole_set(release: EngineRelease) -> Sequence[Path]:
-    return (*packages.download_engine_packages(release), *packages.download_companion_packages(release))
 
 
 def _name_of(deb: Path) -> str:
