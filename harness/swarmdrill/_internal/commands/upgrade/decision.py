@@ -103,7 +103,8 @@ ADVICE_BY_CAUSE = {  # by the cause of a NO-GO
     ),
     StopCause.NOT_UPGRADED.value: message(
         "Make the procedure install the new packages on every node, and then restart Docker or reboot. "
-        "`apt-get upgrade` keeps back a package that needs a new one; `apt-get install` and `dist-upgrade` do not."
+        "`apt-get upgrade` keeps back a package that needs a new one; `apt-get install` and `dist-upgrade` do not. "
+        "The lab's nodes run Debian, so they skip any task that is only for Ubuntu."
     ),
     StopCause.NO_WINDOW.value: message(
         "Leave the stacks in place during the upgrade, or declare a maintenance window with `window: true` under "

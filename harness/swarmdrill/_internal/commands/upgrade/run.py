@@ -198,6 +198,8 @@ def _describe_untested_procedure(context: DrillContext) -> list[Message]:
             gaps.append(message("your own rollback (add its steps under upgrade.rollback)"))
     else:
         gaps = [message("draining and rebooting nodes (add your own steps under `upgrade` in a drill file)")]
+    if context.spec.upgrade.installs_packages:
+        gaps.append(message("Ubuntu's builds, and updates of packages other than Docker's (the nodes ran Debian)"))
     return [gap.with_kind(NoteKind.OUT_OF_SCOPE) for gap in gaps]
 
 
