@@ -33,6 +33,8 @@ EXPECTED = {
     "apt-upgrade-checklist/drill": (0, ""),
     "patch-all-reboot-one/drill": (1, "majority-stopped"),
     "pinned-role/drill": (0, ""),
+    "reboot-guard/drill": (1, "container-down"),
+    "reboot-guard/started-again": (0, ""),
     "one-manager/docker-upgrade-command": (0, ""),
     "one-manager/move-to-docker-ce": (0, ""),
     "one-manager/own-unit": (0, ""),
