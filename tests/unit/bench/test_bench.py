@@ -7,7 +7,7 @@ import pytest
 
 from bench import __main__ as program, page
 from bench.parts import quickstart
-from bench.parts.overhead import busy_ticks
+from bench.timing import busy_ticks
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import quoted
 

@@ -20,6 +20,5 @@ docker exec --interactive "$node" docker stack deploy --resolve-image=never -c -
 docker exec --interactive "$node" timeout 200 bash << 'END'
 until docker exec "$(docker ps -qf name=app_db)" pg_isready -h 127.0.0.1; do sleep 0.5; done &> /dev/null
 END
-docker cp "$backup/manager1" "$node:/srv/backup"
-docker cp "$here/restore.sh" "$node:/root/"
-docker exec "$node" /root/restore.sh
+tar -cC "$backup/manager1" . | docker exec --interactive "$node" sh -c 'mkdir /srv/backup && tar -xC /srv/backup'
+docker exec "$node" bash -c "$(< "$here/restore.sh")"
