@@ -21,7 +21,7 @@ ROOT = "/var/cache/swarmdrill-mirror"  # on the client
 _PROGRAM = "serve-packages"
 _OCTET = CLIENT_OCTET + 4  # after the addresses of the drill's own servers
 # Any server has these, and procedures use them without installing them. Ansible needs python3-apt.
-_INSTALLED_TOOLS = ("gnupg", "lsb-release", "python3-apt", "wget")
+_INSTALLED_TOOLS = ("dbus", "gnupg", "lsb-release", "python3-apt", "wget")
 # Procedures install these on the way. Docker's rootless extras depend on dbus-user-session.
 _OFFERED_TOOLS = (
     *("apt-transport-https", "apt-utils", "aptitude", "dbus-user-session", "dirmngr", "git", "gnupg-agent", "gnupg2"),
@@ -39,6 +39,8 @@ echo 'Acquire::EnableSrvRecords "false";' > apt.conf.d/90swarmdrill
 echo 'deb http://{address}/debian {suite} main' > sources.list
 echo 'deb https://{host}/linux/lab {suite} stable' > sources.list.d/docker.list
 apt-get update --quiet --error-on=any"""
+# On Debian 12, `shutdown -r 0`, which Ansible's reboot module runs, fails without logind.
+_ENABLE_LOGIND = "systemctl unmask --quiet systemd-logind && systemctl start dbus systemd-logind"
 
 
 def provide_mirror(roles: MachineRoles, original: EngineRelease, target: EngineRelease) -> None:
@@ -65,6 +67,7 @@ def provide_mirror(roles: MachineRoles, original: EngineRelease, target: EngineR
         node.run(script, stdin=key, timeout=INSTALL_SECONDS)
         if additions:
             node.run(f"{APT_INSTALL} --no-install-recommends {' '.join(additions)}", timeout=INSTALL_SECONDS)
+            node.run(_ENABLE_LOGIND)
 
     names.configure_name_and_trust(client, client, addresses)
     cluster.on_each(configure, cluster.machines)
