@@ -283,6 +283,44 @@ def test_invalid_file_is_named_in_the_error(tmp_path: Path, text: str) -> None:
         read_run(path)
 
 
+@pytest.mark.parametrize(
+    ("content", "problem"),
+    [
+        (b'{"schema": 1, "run": {', "it is not valid JSON at line 1, column 23"),
+        (b'{"private": "text", \xff}', "it is not valid JSON at line 1, column 21"),
+        (b'{"private":\n "te\xffxt"}', "it is not valid JSON at line 2, column 5"),
+        (b"[" * 1_000_000, "its JSON is nested too deeply, or has too long a number"),
+        (b"9" * 5000, "its JSON is nested too deeply, or has too long a number"),
+        (b"[]", "it has no `schema`"),
+        (b'{"run": {}}', "it has no `schema`"),
+    ],
+    ids=["cut", "stray byte", "damaged text", "deep", "long number", "list", "no schema"],
+)
+def test_damaged_file_is_described_without_its_contents(tmp_path: Path, content: bytes, problem: str) -> None:
+    path = tmp_path / "run.json"
+    path.write_bytes(content)
+    with pytest.raises(UsageProblem) as caught:
+        read_run(path)
+    assert str(caught.value) == f"{path} is not a valid stored run: {problem}"
+
+
+@pytest.mark.parametrize("key", ["name", "seconds", "reason", "verdicts"])
+def test_missing_field_of_a_scenario_is_named(tmp_path: Path, key: str) -> None:
+    path = write_run(make_stored_run(REFUTING_TRIAL, SKIPPED), tmp_path)
+    document = json.loads(path.read_text(encoding="utf-8"))
+    del document["scenarios"][1][key]
+    path.write_text(json.dumps(document), encoding="utf-8")
+    with pytest.raises(UsageProblem) as caught:
+        read_run(path)
+    assert str(caught.value) == f"{path} is not a valid stored run: scenarios.1.{key}: Field required"
+
+
+def test_unreadable_file_gives_the_reason(tmp_path: Path) -> None:
+    with pytest.raises(UsageProblem) as caught:
+        read_run(tmp_path)
+    assert str(caught.value) == f"{tmp_path} cannot be read: Is a directory"
+
+
 def test_expected_duration_is_the_longest_recent_one(tmp_path: Path) -> None:
     def store_run(stamp: str, seconds: float, provider: str = "docker", **changes: Any) -> None:
         record = replace(REFUTING_TRIAL, name="a", seconds=seconds, **changes)

@@ -1,6 +1,6 @@
 """Run one step of a CI job: `python -m swarmdrill.ci_job STEP [ARGUMENT...]`.
 
-Do not move this module. Users' copies of the GitLab template run it by this path, and skip its steps if it is missing.
+The GitHub action up to 0cbef010 runs this module by its own path, also if its input `package` names a newer version.
 `argv` is the job's swarmdrill command line, such as `certify drill.yaml`. Steps print their results one per line.
 """
 

@@ -6,11 +6,12 @@ evidence accumulates. `make schemas` generates `results.schema.json` from these 
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import field
 from datetime import UTC, datetime
 from pathlib import Path
 from secrets import token_hex
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, TypeAdapter, ValidationError
 from pydantic.dataclasses import dataclass
@@ -250,30 +251,54 @@ def write_run(stored: StoredRun, directory: Path) -> Path:
 
 def read_run(path: Path) -> StoredRun:
     """Read a stored run. Raises UsageProblem, naming the file and field, unless it is valid under schema 1."""
-    try:
-        document = json.loads(path.read_text(encoding="utf-8"))
-        if document["schema"] != SCHEMA:
-            problem = message(
-                "{path}: unsupported schema {found}; this version reads schema {schema}",
-                path=path,
-                found=repr(document["schema"]),
-                schema=SCHEMA,
-            )
-            raise UsageProblem(problem)
+    document = _read_json(path)
+    if not isinstance(document, dict) or "schema" not in document:
+        raise _invalid_run(path, message("it has no `schema`"))
+    if document["schema"] != SCHEMA:
+        problem = message(
+            "{path}: unsupported schema {found}; this version reads schema {schema}",
+            path=path,
+            found=repr(document["schema"]),
+            schema=SCHEMA,
+        )
+        raise UsageProblem(problem)
+    # This reads only required fields, so the validation below names the one that is missing or has the wrong type.
+    with suppress(KeyError, TypeError, AttributeError):
         for entry in document["scenarios"]:
-            entry["name"] = current_name(entry["name"])  # the scenario may have been renamed since
-            entry.setdefault("lasted", entry["seconds"])  # older records lack the time with set-up and tear-down
-            # They lack `through` (all verdicts were reached). It is true if they failed because a claim held
-            # unexpectedly, as that was their last verdict. And they name a version change only in their verdicts.
-            entry.setdefault("through", True if " held. Expected: " in entry["reason"] else None)
-            entry.setdefault("engine", find_version_change(verdict["observed"] for verdict in entry["verdicts"]))
+            _update_older_scenario(entry)
+    try:
         # Validate as JSON: strict models accept a JSON array for a tuple, but not a Python list.
         return RUN_ADAPTER.validate_json(json.dumps(sanitize_json(document)))
     except ValidationError as error:
-        details = describe_validation_error(error)
-        raise UsageProblem(message("{path} is not a valid stored run: {problem}", path=path, problem=details)) from None
-    except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
-        raise UsageProblem(message("{path} is not a valid stored run: {wrong}", path=path, wrong=repr(error))) from None
+        raise _invalid_run(path, describe_validation_error(error)) from None
+
+
+def _read_json(path: Path) -> object:
+    try:
+        return json.loads(path.read_bytes().decode())
+    except OSError as error:
+        raise UsageProblem(message("{path} cannot be read: {problem}", path=path, problem=error.strerror)) from None
+    except UnicodeDecodeError as error:
+        lines = error.object[: error.start].decode().split("\n")
+        line, column = len(lines), len(lines[-1]) + 1
+    except json.JSONDecodeError as error:
+        line, column = error.lineno, error.colno
+    except RecursionError, ValueError:
+        raise _invalid_run(path, message("its JSON is nested too deeply, or has too long a number")) from None
+    raise _invalid_run(path, message("it is not valid JSON at line {line}, column {column}", line=line, column=column))
+
+
+def _update_older_scenario(entry: dict[str, Any]) -> None:
+    entry["name"] = current_name(entry["name"])  # the scenario may have been renamed since
+    entry.setdefault("lasted", entry["seconds"])  # older records lack the time with set-up and tear-down
+    # They lack `through` (all verdicts were reached). It is true if they failed because a claim held
+    # unexpectedly, as that was their last verdict. And they name a version change only in their verdicts.
+    entry.setdefault("through", True if " held. Expected: " in entry["reason"] else None)
+    entry.setdefault("engine", find_version_change(verdict["observed"] for verdict in entry["verdicts"]))
+
+
+def _invalid_run(path: Path, problem: str) -> UsageProblem:
+    return UsageProblem(message("{path} is not a valid stored run: {problem}", path=path, problem=problem))
 
 
 def check_run_complete(
