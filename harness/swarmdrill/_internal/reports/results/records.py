@@ -277,7 +277,8 @@ def _read_json(path: Path) -> object:
     try:
         return json.loads(path.read_bytes().decode())
     except OSError as error:
-        raise UsageProblem(message("{path} cannot be read: {problem}", path=path, problem=error.strerror)) from None
+        reason = error.strerror or str(error)
+        raise UsageProblem(message("{path} cannot be read: {problem}", path=path, problem=reason)) from None
     except UnicodeDecodeError as error:
         lines = error.object[: error.start].decode().split("\n")
         line, column = len(lines), len(lines[-1]) + 1
