@@ -1,29 +1,47 @@
-# The slow tests on containers. To keep their results, commit the files under docs/ from the artifact.
+# The slow tests. To keep their results, commit the files under docs/ from the artifact.
 name: slow tests
 on:
   schedule:
     - cron: "23 1 * * *"
-    - cron: "23 9 * * 0" # the weekly run, which rotates through the tests that the nightly one leaves out
+    - cron: "23 9 * * 0"
+    - cron: "23 9 * * 3"
+    - cron: "23 9 * * 6"
   workflow_dispatch:
     inputs:
       suite:
         type: choice
-        options: [containers, rest]
+        options: [containers, rest, machines, machines-rest]
 
 permissions:
   contents: read
 
 concurrency: slow-tests
 
+env:
+  # `rest` and `machines-rest` rotate through the tests that the other two leave out.
+  SUITE: >-
+    ${{ inputs.suite || fromJSON('{"23 1 * * *": "containers", "23 9 * * 0": "rest",
+    "23 9 * * 3": "machines", "23 9 * * 6": "machines-rest"}')[github.event.schedule] }}
+
 jobs:
-  slow:
+  suite:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      name: ${{ steps.suite.outputs.name }} # a job's condition cannot read `env`
+    steps:
+      - id: suite
+        run: echo "name=$SUITE" >> "$GITHUB_OUTPUT"
+
+  containers:
+    needs: suite
+    if: ${{ !startsWith(needs.suite.outputs.name, 'machines') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 240 # three hours of tests, after setup and the images
-    env:
-      SUITE: ${{ inputs.suite || github.event.schedule == '23 9 * * 0' && 'rest' || 'containers' }}
     steps:
       # By digest, not by tag: a tag can be moved.
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - &checkout
+        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           fetch-depth: 0 # the version is made from tags
       # Some database servers come from conda-forge. The container sees only the checkout.
@@ -32,7 +50,8 @@ jobs:
           micromamba-binary-path: ${{ github.workspace }}/.swarmdrill/bin/micromamba
           init-shell: none
       # The rotation starts with the oldest results, so it needs those that nobody has committed yet.
-      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      - &restore-results
+        uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: .swarmdrill/slow-tests.json
           key: slow-tests-${{ github.run_id }}-${{ github.run_attempt }}
@@ -47,14 +66,17 @@ jobs:
         env:
           PACKAGE: .
           CI: "true"
-      - if: always()
+      - &copy-results
+        if: always()
         run: cp docs/measured/slow-tests.json .swarmdrill/
-      - if: always()
+      - &save-results
+        if: always()
         uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: .swarmdrill/slow-tests.json
           key: slow-tests-${{ github.run_id }}-${{ github.run_attempt }}
-      - if: always()
+      - &upload
+        if: always()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: slow-tests
@@ -63,3 +85,21 @@ jobs:
             docs/measured/
             docs/evidence/
           retention-days: 14
+
+  # This needs a runner of your own, with libvirt (docs/labs.md). Set the variable MACHINES_RUNNER to its label.
+  machines:
+    needs: suite
+    if: ${{ startsWith(needs.suite.outputs.name, 'machines') && vars.MACHINES_RUNNER }}
+    runs-on: ${{ vars.MACHINES_RUNNER }}
+    timeout-minutes: 300
+    steps:
+      - *checkout
+      - *restore-results
+      - run: |
+          make setup PROVIDER=libvirt
+          .venv/bin/python tests/build_images.py
+          .venv/bin/python -m nightly.record .swarmdrill/slow-tests.json
+          make nightly-machines ARGS="--again --suite=$SUITE"
+      - *copy-results
+      - *save-results
+      - *upload

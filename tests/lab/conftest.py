@@ -36,12 +36,23 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """
     if names := config.getoption("case"):
         items[:] = [item for name in dict.fromkeys(names) for item in _find_case(name, items)]
+    elif not config.getoption("suite"):
+        _deselect_recorders(config, items)
     items.sort(key=lambda item: (item.path.stem.endswith("refusals"), not item.name.startswith(_LONG_TESTS)))
     for item in items:
         if item.path.is_relative_to(Path(__file__).with_name("procedures")):
             item.add_marker(pytest.mark.judge)
         if isinstance(item, pytest.Function) and "whole_checkout" in item.fixturenames:
             item.add_marker(pytest.mark.xdist_group("whole checkout"))
+
+
+def _deselect_recorders(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Leave out the cases that only record, unless an argument names the test."""
+    schedule = suites.read_suites()
+    named = {argument.partition("::")[2] for argument in config.args}
+    recorders = {item for item in items if schedule.suite_of(item.nodeid) is None and item.name not in named}
+    config.hook.pytest_deselected(items=[*recorders])
+    items[:] = [item for item in items if item not in recorders]
 
 
 def _find_case(name: str, items: list[pytest.Item]) -> list[pytest.Item]:

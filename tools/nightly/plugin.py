@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from nightly.record import Outcome, Result, identify_code, read_results, write_results
-from nightly.suites import LABS_AT_ONCE, MINUTES, Suites
+from nightly.suites import LABS_AT_ONCE, MINUTES, ROTATIONS, Suites
 
 _POSTPONED = "left for the next run"
 
@@ -87,10 +87,11 @@ class SlowSuite:
             self._store(reports, "passed")
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        is_rotation = self._config.option.suite in ROTATIONS.values()
         if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and self._done:
             session.exitstatus = pytest.ExitCode.OK
-        elif session.exitstatus == pytest.ExitCode.OK and self._postponed and self._config.option.suite != "rest":
-            session.exitstatus = pytest.ExitCode.INTERRUPTED  # `rest` takes several runs to get through its tests
+        elif session.exitstatus == pytest.ExitCode.OK and self._postponed and not is_rotation:
+            session.exitstatus = pytest.ExitCode.INTERRUPTED
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         if self._done:
@@ -100,11 +101,9 @@ class SlowSuite:
 
     def _is_member(self, item: pytest.Item) -> bool:
         test, suite = _name_of(item), self._config.option.suite
-        if suite == "rest":
-            is_spare = bool(item.get_closest_marker("nightly")) and self._suites.is_on_request(test)
-            return is_spare and self._suites.suite_of(test) == "containers"
-        is_regular = bool(item.get_closest_marker("nightly")) and not self._suites.is_on_request(test)
-        return suite == "all" or (suite == self._suites.suite_of(test) and (is_regular or self._has_failed(test)))
+        if suite == "all" or (suite == self._suites.host_of(test) and self._has_failed(test)):
+            return True
+        return bool(item.get_closest_marker("nightly")) and suite == self._suites.suite_of(test)
 
     def _has_failed(self, test: str) -> bool:
         return test in self._results and self._results[test].outcome == "failed"

@@ -6,23 +6,34 @@ from dataclasses import dataclass
 from pathlib import Path
 
 SUITES_FILE = Path(__file__).with_suffix(".toml")
-MINUTES = {"containers": 180, "machines": 120, "rest": 180, "all": 180}
+MINUTES = {"containers": 180, "machines": 120, "rest": 180, "machines-rest": 180, "all": 180}
+ROTATIONS = {"containers": "rest", "machines": "machines-rest"}  # each takes several runs to get through its tests
 LABS_AT_ONCE = 3  # more gain nothing on two cores
 
 
 @dataclass(frozen=True)
 class Suites:
     machines: Sequence[str]
-    on_request: Sequence[str]
+    weekly: Sequence[str]
+    recorders: Sequence[str]
+    weekly_cases: Sequence[str]
     chosen: Sequence[str]
     alone: Sequence[str]
     seconds: Mapping[str, int]
 
-    def suite_of(self, test: str) -> str:
+    def host_of(self, test: str) -> str:
         return "machines" if _matches(test, self.machines) else "containers"
 
-    def is_on_request(self, test: str) -> bool:
-        return _matches(test, self.on_request) and not _matches(test, self.chosen)
+    def suite_of(self, test: str) -> str | None:
+        """Return the suite or rotation that runs a slow test, or None if the test only records."""
+        host = self.host_of(test)
+        if _matches(test, self.chosen):
+            return host
+        if _matches(test, self.weekly_cases):
+            return ROTATIONS[host]
+        if _matches(test, self.recorders):
+            return None
+        return ROTATIONS[host] if _matches(test, self.weekly) else host
 
     def runs_alone(self, test: str) -> bool:
         return _matches(test, [*self.alone, *self.machines])

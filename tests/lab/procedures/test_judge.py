@@ -1,6 +1,7 @@
 """Good procedures pass on real labs, and each deliberate mistake in a procedure is reported with its own reason.
 
-The cases are in tools/nightly/sabotage. `make judge` runs a good and a flawed one.
+The cases are in tools/nightly/sabotage. `make judge` runs a good and a flawed one, and tools/nightly/suites.toml
+schedules some others. The rest only record replays; run one with `--case`.
 """
 
 import pytest

@@ -1,5 +1,6 @@
 """`--suite` stores results, resumes and keeps its time limit, with real pytest and xdist. The real suites fit."""
 
+import json
 import os
 import re
 import subprocess
@@ -14,17 +15,22 @@ from nightly.databases.cases import cases as database_cases
 from nightly.faults.cases import load_cases as fault_cases
 from nightly.record import Result, merge_results, read_results, render_page, write_results
 from nightly.sabotage.cases import cases as sabotage_cases
-from nightly.suites import MINUTES, read_suites
+from nightly.sabotage.running import FIXTURES
+from nightly.suites import MINUTES, ROTATIONS, read_suites
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.request.drill_file import Disaster
+from swarmdrill._internal.training.challenge import list_challenges
 
 CONFTEST = """
 from nightly.plugin import SlowSuite, add_options as pytest_addoption
 from nightly.suites import Suites
 
 def pytest_configure(config):
-    suites = Suites(machines=["[vm]"], on_request=["[spare"], chosen=[], alone=["[a]"], seconds={"": 600})
+    suites = Suites(
+        machines=["vm]"], weekly=["[spare"], recorders=["[replayed"], weekly_cases=["[replayed-weekly]"], chosen=[],
+        alone=["[a]"], seconds={"": 600},
+    )
     config.pluginmanager.register(SlowSuite(config, suites, config.rootpath / "results.json"))
 """
 TESTS = """
@@ -107,6 +113,20 @@ def test_rotation_takes_the_oldest_of_the_rest_and_fails_only_for_a_failure(run,
     assert run(*rotation, spare1="assert False") == (1, ["spare1", "spare2"])
 
 
+@pytest.mark.parametrize(
+    ("suite", "expected"),
+    [
+        ("containers", ["a", "b", "c"]),
+        ("rest", ["replayed-weekly", "spare"]),
+        ("machines", ["vm"]),
+        ("machines-rest", ["spare-vm"]),
+    ],
+)
+def test_each_suite_runs_only_its_own_tests(run, tmp_path, suite, expected):
+    (tmp_path / "test_x.py").write_text(TESTS.replace('"spare"', '"replayed", "replayed-weekly", "spare", "spare-vm"'))
+    assert run(f"--suite={suite}") == (0, expected)
+
+
 def test_merging_keeps_the_newer_result_of_each_test():
     old, new = Result("passed", "2020-01-01T00:00Z", "old", 1), Result("failed", "2020-02-01T00:00Z", "new", 1)
     assert merge_results({"a": new, "b": old}, {"a": old, "b": new, "c": old}) == {"a": new, "b": new, "c": old}
@@ -138,29 +158,75 @@ def collect(*options):
     return process.stdout
 
 
+def list_tests(*options):
+    return {line for line in collect(*options).splitlines() if line.startswith("tests/lab/") and "::" in line}
+
+
+def list_suite(suite):
+    return list_tests(f"--suite={suite}", "--again")
+
+
+def list_scheduled():
+    return set().union(*map(list_suite, {*ROTATIONS, *ROTATIONS.values()}))
+
+
 @pytest.mark.parametrize("suite", ["containers", "machines"])
 def test_suite_fits_into_its_time(suite):
     assert int(re.search(r"expected time: (\d+)", collect(f"--suite={suite}", "--again"))[1]) <= MINUTES[suite]
 
 
 def test_every_entry_and_stored_result_names_a_test():
-    suites = read_suites()
-    entries = [*suites.machines, *suites.on_request, *suites.chosen, *suites.alone, *suites.seconds]
+    entries = [entry for entries in vars(read_suites()).values() for entry in entries]
     stored = [test.removesuffix(" on libvirt") for test in read_results()]
-    assert [each for each in (*entries, *stored) if each not in collect()] == []
+    assert [each for each in (*entries, *stored) if each not in collect("--suite=all", "--again")] == []
 
 
-def test_chosen_cases_have_every_disaster_and_fault_and_the_keys_of_all_cases(tmp_path):
-    running = collect("--suite=containers", "--again") + collect("-m", "not nightly")
-    needed, covered = {*Disaster, *Fault}, set()
+def test_workflow_schedules_every_slow_test():
+    workflow = read_yaml(ROOT / ".github/workflows/slow.yml").data
+    suites_by_cron = json.loads(re.search(r"fromJSON\('(.*?)'\)", workflow["env"]["SUITE"], re.DOTALL)[1])
+    scheduled = {suites_by_cron[each["cron"]] for each in workflow["on"]["schedule"]}
+    assert list_tests("-m", "nightly") - set().union(*map(list_suite, scheduled)) == set()
+
+
+def test_nightly_has_every_challenge_and_a_test_of_each_file():
+    nightly = list_suite("containers")
+    assert [name for name in list_challenges() if not any(f"self_test[{name}]" in test for test in nightly)] == []
+    files = {test.partition("::")[0] for test in nightly}
+    left_out = {test.partition("::")[0] for test in list_suite("rest")} - files
+    assert left_out == {"tests/lab/procedures/test_ci_job.py"}, "choose a test of each in tools/nightly/suites.toml"
+
+
+def test_case_that_only_records_is_collected_only_by_name():
+    test = "tests/lab/procedures/test_judge.py::test_each_mistake_gets_only_its_own_reason[tar-cut-off]"
+    assert test not in list_tests("-m", "nightly")
+    assert list_tests("--case=tar-cut-off") == {test}
+    assert test in run_pytest(ROOT, test, "--collect-only", "-q").stdout.splitlines()
+
+
+def test_nightly_has_every_disaster_and_fault(tmp_path):
+    running = "\n".join(list_suite("containers") | list_tests("-m", "not nightly"))
+    covered = set()
+    for case in (*sabotage_cases(), *database_cases().values()):
+        if f"[{case.name}]" in running:
+            drill = read_yaml(case.write(tmp_path / "case")).data
+            covered |= {case.disaster} if case.disaster else {*map(str, drill.get("disasters", ()))}
+    for case in fault_cases().values():
+        if f"[{case.name}]" in running:
+            covered |= {each.fault for each in case.read_recording().trials if each.fault not in case.not_checked}
+    assert {*Disaster, *Fault} - covered == set(), "choose a case with these in tools/nightly/suites.toml"
+
+
+def test_case_that_only_records_has_a_replay_and_no_reason_or_key_of_its_own(tmp_path):
+    running = "\n".join(list_scheduled() | list_tests("-m", "not nightly"))
+    needed, covered = set(), set()
     for case in (*sabotage_cases(), *database_cases().values()):
         drill = read_yaml(case.write(tmp_path / "case")).data
         tables = [key for key, value in drill.items() if isinstance(value, dict) and key != "variables"]
         keys = {*drill, *(f"{table}.{key}" for table in tables for key in drill[table])}
-        needed |= {key for key in keys if not key.startswith("x-") and not case.needs}
+        features = {*case.expect, *(key for key in keys if not key.startswith("x-"))}
         if f"[{case.name}]" in running:
-            covered |= {*keys, *([case.disaster] if case.disaster else map(str, drill.get("disasters", ())))}
-    for case in fault_cases().values():
-        if f"[{case.name}]" in running:
-            covered |= {each.fault for each in case.read_recording().trials if each.fault not in case.not_checked}
-    assert needed - covered == set(), "choose a case with these in tools/nightly/suites.toml"
+            covered |= features
+        else:
+            needed |= features
+            assert (FIXTURES / f"{case.name}.json.gz").exists(), f"record {case.name}, or add it to `weekly_cases`"
+    assert needed - covered == set(), "add a case with these to `weekly_cases` in tools/nightly/suites.toml"
