@@ -13,7 +13,7 @@ class ActionLog:
     lines_by_machine: dict[str, list[str]] = field(default_factory=dict)
     repairs: list[Message] = field(default_factory=list)  # what was needed besides those commands
 
-    def note(self, machines: Iterable[Machine], *lines: str) -> None:
+    def add_commands(self, machines: Iterable[Machine], *lines: str) -> None:
         """Add commands that have run on these machines. One that a machine has run already is listed once."""
         for machine in machines:
             earlier = self.lines_by_machine.setdefault(machine.name, [])

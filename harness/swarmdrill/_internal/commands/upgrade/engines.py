@@ -192,9 +192,9 @@ class DockerInstaller:
             # Downgrading containerd orphans running containers (docs/docker-behaviour.md), so keep Docker stopped.
             machine.stop_docker()
             line = f"{_FORBID_SERVICE_STARTS}; trap '{_ALLOW_SERVICE_STARTS}' EXIT; {command}"
-            self.actions.note([machine], _STOP_DOCKER, _FORBID_SERVICE_STARTS, command, _ALLOW_SERVICE_STARTS)
+            self.actions.add_commands([machine], _STOP_DOCKER, _FORBID_SERVICE_STARTS, command, _ALLOW_SERVICE_STARTS)
         else:
-            self.actions.note([machine], command)
+            self.actions.add_commands([machine], command)
         line = f"export APT_CONFIG={PACKAGE_DIRECTORY}/{engine}.conf; {line}"
         self.engine_by_node[machine.name] = ""  # the version is unknown unless apt succeeds
         result = machine.run(line, why=message("replace the packages"), check=False, timeout=INSTALL_SECONDS)
@@ -215,7 +215,7 @@ class DockerInstaller:
         """Stop Docker, and restart containerd meanwhile."""
         self.cluster.stop_docker(machines)
         self.cluster.on_each(lambda machine: machine.run(_RESTART_CONTAINERD), machines)
-        self.actions.note(machines, _STOP_DOCKER, _RESTART_CONTAINERD)
+        self.actions.add_commands(machines, _STOP_DOCKER, _RESTART_CONTAINERD)
 
     def start(self, machines: Sequence[Machine]) -> None:
         """Start Docker, unlock, and reload lost images. Raises ConditionNotMet if an engine does not start."""
@@ -249,12 +249,12 @@ class DockerInstaller:
         for restarts in range(MAX_GOSSIP_RESTARTS + 1):
             log_position = machine.engine_log_position()
             machine.start_docker()
-            self.actions.note([machine], _START_DOCKER)
+            self.actions.add_commands([machine], _START_DOCKER)
             self.require_running(machine, log_position)
             if not self.unlock_key or machine not in self.cluster.managers:  # only managers are ever locked
                 return
             reply = autolock.unlock(machine, self.unlock_key)
-            self.actions.note([machine], "docker swarm unlock")
+            self.actions.add_commands([machine], "docker swarm unlock")
             if not reply.succeeded:
                 raise ConditionNotMet(message("{machine} stays locked: {words}", machine=machine, words=reply.text))
             if self._wait_for_gossip_port(machine) or restarts == MAX_GOSSIP_RESTARTS:  # at the limit, give up

@@ -29,4 +29,4 @@ def _mark(installer: DockerInstaller, machine: Machine, action: str, names: list
     if names:
         command = shlex.join(["apt-mark", action, *names])
         machine.run(command)
-        installer.actions.note([machine], command)
+        installer.actions.add_commands([machine], command)
