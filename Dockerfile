@@ -7,11 +7,20 @@ FROM $BASE_IMAGE
 ENV LANG=C.UTF-8
 WORKDIR /usr/src/swarmdrill
 
+# The host's package mirrors. The launcher and the action pass them, and write the optional host-authorities.crt.
+ARG DEBIAN_MIRROR
+ARG DEBIAN_SECURITY_MIRROR
+ARG CONDA_CHANNEL_ALIAS
+ARG NPM_CONFIG_REGISTRY
+ARG PIP_INDEX_URL
+ARG PIP_TRUSTED_HOST
+
 # The layers are ordered by how often their inputs change.
-COPY container/install-packages container/
+COPY container/install-packages container/host-authorities.cr[t] container/
 RUN container/install-packages
 
 COPY container/install-runtimes container/requirements-s3.lock container/
+COPY examples/ci/host-sources examples/ci/
 RUN container/install-runtimes
 
 ENV PATH=/opt/swarmdrill/bin:$PATH XDG_STATE_HOME=/var/lib/swarmdrill-tools

@@ -90,6 +90,7 @@ class CiRunner:
             (home / name).mkdir()
         write_drill(self.repository)
         shutil.copytree(ROOT / "examples" / "ci", home / "action" / "examples" / "ci")
+        (home / "action" / "container").mkdir()
         shutil.copy(ROOT / "action.yml", home / "action")
         programs = {"pip": _PIP, "python": _JOB_STEPS, "swarmdrill": _SWARMDRILL}
         for name, body in (programs | dict.fromkeys(("apt-get", "python3.15", "find"), "")).items():

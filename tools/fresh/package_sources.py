@@ -134,7 +134,7 @@ def collect_configuration(host: SourceHost) -> Configuration:
     _apt(host, found)
     _pip(host, found)
     _npm(host, found)
-    for name in (*PROXIES, *map(str.upper, PROXIES)):
+    for name in (*PROXIES, *map(str.upper, PROXIES), "CONDA_CHANNEL_ALIAS"):
         if host.environment.get(name):
             found.environment[name] = host.environment[name]
     # Locally added certificates are in the bundle with all others (update-ca-certificates(8)).

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from fresh.machine import PASSWORD, ROOT, USER, Account
 from swarmdrill._internal.base.programs import HOST_TIMEOUT_SCALE
 
-COUNT = "python3 .ci/count reports/junit"
+COUNT = "python3.15 .ci/count reports/junit"
 # After `make clean`, only .venv and reports/ may remain.
-LEFT = "python3 tools/fresh/left_behind.py"
+LEFT = "python3.15 tools/fresh/left_behind.py"
 
 
 @dataclass(frozen=True)
@@ -41,6 +41,19 @@ ROOT_CHECKS = Step(ROOT, "make check", f"rm -rf reports/junit; make check && {CO
 ROOT_PROGRAMS = Step(ROOT, "make programs", f"rm -rf reports/junit; make programs && {COUNT}")
 ROOT_QUICKSTART = Step(ROOT, "make quickstart", "make quickstart", 900)
 
+# The image has a Python and a Node.js for the other trials. Without their links, it is a bare Debian.
+USER_WITHOUT_PYTHON = Step(
+    USER,
+    "without Python or Docker, make quickstart prints the commands",
+    f"{AUTHENTICATE} && sudo rm /usr/local/bin/* && make quickstart",
+    refusal="  container/install-runtimes\n  make quickstart\n",
+)
+USER_RUNTIMES = Step(
+    USER,
+    "container/install-runtimes installs Python and Node.js",
+    f"/opt/runtimes/bin/python3 tools/fresh/terminal.py {PASSWORD} container/install-runtimes && node --version",
+    600 * HOST_TIMEOUT_SCALE,
+)
 USER_WITHOUT_TERMINAL = Step(
     USER,
     "without a terminal, make setup prints one command",
@@ -57,7 +70,7 @@ USER_SANDBOX = Step(
 USER_ELSEWHERE = Step(USER, "swarmdrill doctor in another directory", 'cd && "$OLDPWD/.venv/bin/swarmdrill" doctor')
 # Nodes are built from the mirror in apt's sources, which have two forms.
 # A dry run tests one form, and the quick start the other.
-SOURCES = f"{AUTHENTICATE} && sudo python3 tools/fresh/source_lists.py"
+SOURCES = f"{AUTHENTICATE} && sudo python3.15 tools/fresh/source_lists.py"
 DRY_RUN = """\
 import platform
 from swarmdrill._internal.lab.machines.build import sandbox, sources
@@ -87,7 +100,7 @@ grep -l -i allure "$SWARMDRILL_REPORTS_DIR"/html/index.html"""
 USER_QUICKSTART = Step(
     USER,
     "one make quickstart reaches the Allure report, with TMPDIR and --reports-dir",
-    f"python3 tools/fresh/terminal.py {PASSWORD} {shlex.quote(FIRST_SHELL)}",
+    f"python3.15 tools/fresh/terminal.py {PASSWORD} {shlex.quote(FIRST_SHELL)}",
     1000 * HOST_TIMEOUT_SCALE,
     suite="scenarios",
 )
@@ -109,6 +122,8 @@ PHASES: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
     {
         USER: (
             USER_MIRROR_LISTS,
+            USER_WITHOUT_PYTHON,
+            USER_RUNTIMES,
             USER_WITHOUT_TERMINAL,
             USER_QUICKSTART,
             USER_SANDBOX,

@@ -13,6 +13,7 @@
 #   NO_HISTORY_STATUS   the exit code of a run that passes, but finds no earlier results in the cache (default 0)
 #   IMAGE_ARCHIVES      `docker save` archives from earlier jobs' artifacts, such as images/*.tar
 #   DOCKER_AUTH_CONFIG  registry logins; the project's own registry needs none
+#   PIP_INDEX_URL, NPM_CONFIG_REGISTRY, CONDA_CHANNEL_ALIAS, DEBIAN_MIRROR, DEBIAN_SECURITY_MIRROR   package mirrors
 # The runner needs the Docker executor with `privileged = true`: docs/ci.md. To use another runner or stage, or an image
 # that you have built from swarmdrill's Dockerfile, which needs no PACKAGE, override those keys:
 #
@@ -56,16 +57,30 @@ swarmdrill certify:
     - place=${PLACE:-/opt/swarmdrill}
     # The runner clones with umask 0000. Programs such as MariaDB ignore a configuration file that everybody may write.
     - chmod -R go-w . || exit 3
+    # The certificate authorities that the runner trusts.
+    - |
+      _authorities=$(awk '/-----BEGIN CERTIFICATE-----/, /-----END CERTIFICATE-----/' /dev/null ${CI_SERVER_TLS_CA_FILE:+"$CI_SERVER_TLS_CA_FILE"} /etc/gitlab-runner/certs/ca.crt 2> /dev/null) || true
+      if [ -n "$_authorities" ]; then
+        mkdir -p /etc/ssl/certs /usr/local/share/ca-certificates || exit 3
+        echo "$_authorities" | tee /usr/local/share/ca-certificates/host.crt >> /etc/ssl/certs/ca-certificates.crt || exit 3
+        echo 'Acquire::https::CaInfo "/etc/ssl/certs/ca-certificates.crt";' > /etc/apt/apt.conf.d/00authorities || exit 3
+      fi
     - |
       if [[ ! -e $place/pyvenv.cfg ]]; then
         [[ -n ${PACKAGE:-} ]] || { echo "Set PACKAGE, which says which swarmdrill to install."; exit 2; }
+        if [ -n "${DEBIAN_MIRROR:-}${DEBIAN_SECURITY_MIRROR:-}" ]; then
+          find /etc/apt -type f -path '/etc/apt/sources.list*' -exec perl -pi -e \
+            's{https?://deb\.[a-z]+\.org/debian(-security)?/?(?!\S)}{$ENV{$1 ? "DEBIAN_SECURITY_MIRROR" : "DEBIAN_MIRROR"} || $&}e' {} + || exit 3
+        fi
         apt-get update --quiet || exit 3
         DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends ca-certificates git python3 python3-venv || exit 3
         if ! command -v python3.15 > /dev/null; then
           python3 -m venv /tmp/conda || exit 3
           /tmp/conda/bin/pip install --quiet --disable-pip-version-check py-rattler==0.30.2 || exit 3
-          /tmp/conda/bin/python -c 'from asyncio import run; import rattler as r; run(r.install(run(r.solve(["conda-forge"], ["python=3.15", "nodejs=26"], virtual_packages=r.VirtualPackage.detect())), "/opt/runtimes", cache_dir="/tmp/conda/cache", show_progress=False))' || exit 3
-          ln --symbolic --force /opt/runtimes/bin/python3.15 /opt/runtimes/bin/node /opt/runtimes/bin/npm /usr/local/bin || exit 3
+          /tmp/conda/bin/python -c 'from asyncio import run; import os, sys, rattler as r; run(r.install(run(r.solve([os.path.join(os.getenv("CONDA_CHANNEL_ALIAS", ""), "conda-forge")], ["python=3.15", "nodejs=26"], r.Gateway(sys.prefix + "/index"), virtual_packages=r.VirtualPackage.detect())), sys.argv[1], cache_dir=sys.prefix + "/cache", show_progress=False))' /opt/swarmdrill-runtimes || exit 3
+          ln --symbolic --force /etc/ssl/certs/ca-certificates.crt /opt/swarmdrill-runtimes/ssl/cacert.pem || exit 3
+          echo cafile=/etc/ssl/certs/ca-certificates.crt | install -D --mode=644 /dev/stdin /opt/swarmdrill-runtimes/etc/npmrc || exit 3
+          ln --symbolic --force /opt/swarmdrill-runtimes/bin/{python3.15,node,npm} /usr/local/bin || exit 3
         fi
         python3.15 -m venv "$place" || exit 3
         # A job cannot build its own image, so it runs the Dockerfile's scripts. A wheel or an older commit has none,

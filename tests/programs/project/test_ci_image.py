@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fakes import ROOT
-from fakes.ci_runner import CiRunner
+from fakes.ci_runner import CiRunner, pull_request
 from fakes.programs import script
 from fresh import runtimes
 from swarmdrill._internal.cli.ci_job import __main__ as ci_job
@@ -57,10 +57,39 @@ def test_template_runs_the_dockerfiles_scripts_in_order(runner: CiRunner, script
 @pytest.mark.parametrize("file", ["examples/ci/prepare-debian", "examples/ci/gitlab/certify.yml"])
 def test_jobs_install_the_same_python_and_nodejs_as_the_image(file: str) -> None:
     """They have a copy of these commands, because they may get only a wheel."""
-    commands = re.findall(r"^(?:/tmp/conda/bin/python|ln) .*", (ROOT / RUNTIMES_SCRIPT).read_text(), re.MULTILINE)
-    assert len(commands) == 2
+    original = (ROOT / RUNTIMES_SCRIPT).read_text().replace("as_root ", "")
+    original = re.sub(r'"\$runtimes([^"]*)"', r"/opt/swarmdrill-runtimes\1", original)
+    commands = re.findall(r"-c 'from asyncio.*|^(?:ln|echo cafile)\b.*", original, re.MULTILINE)
+    assert len(commands) == 3
     assert all(package in commands[0] for package in runtimes.PACKAGES)
     assert all(text in (ROOT / file).read_text() for text in (*commands, ci_job._CONDA_CLIENT))
+
+
+@pytest.mark.parametrize("file", ["examples/ci/prepare-debian", "examples/ci/gitlab/certify.yml"])
+def test_jobs_configure_apt_as_the_image_does(file: str) -> None:
+    original = (ROOT / "container/install-packages").read_text()
+    commands = re.findall(r"^ {4,}(\S.*)", original.partition("apt-get update")[0], re.MULTILINE)
+    assert len(commands) == 5
+    assert all(command in (ROOT / file).read_text() for command in commands)
+
+
+def test_action_builds_and_runs_with_the_runners_mirrors_and_authorities(runner: CiRunner) -> None:
+    certificate = "-----BEGIN CERTIFICATE-----\nY29tcGFueQ==\n-----END CERTIFICATE-----\n"
+    runner.write("company.pem", certificate)
+    runner.write(".npmrc", f"registry=https://mirror.invalid/npm\ncafile={runner.home}/company.pem\n")
+    assert runner.github().status == 0
+    assert " --build-arg=NPM_CONFIG_REGISTRY " in runner.read("docker")
+    assert certificate in runner.read("action/container/host-authorities.crt")
+    assert f" --volume {runner.home}/company.pem:/run/host-authorities/" in runner.read("docker")
+    assert runner.drill_environment()["NPM_CONFIG_REGISTRY"] == "https://mirror.invalid/npm"
+
+
+@pytest.mark.parametrize(("source", "gets_login"), [("me/app", True), ("stranger/app", False)])
+def test_fork_gets_no_mirror_with_a_login(runner: CiRunner, source: str, gets_login: bool) -> None:
+    runner.write(".condarc", "channel_alias: https://me:hunter2@mirror.invalid/conda\n")
+    assert runner.github(context=pull_request(source)).status == 0
+    assert ("CONDA_CHANNEL_ALIAS" in runner.read("docker")) is gets_login
+    assert ("hunter2" in runner.read("environment")) is gets_login
 
 
 @pytest.mark.parametrize("kind", ["github-hosted", "self-hosted"])

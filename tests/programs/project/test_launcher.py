@@ -33,7 +33,7 @@ GENERATOR = "harness/swarmdrill/_internal/reports/allure/generator"
 @pytest.fixture
 def home(tmp_path: Path) -> Path:
     """A home with a clone, a link to its launcher, and a project."""
-    for name in ("container", GENERATOR):
+    for name in ("container", "examples/ci", GENERATOR):
         shutil.copytree(ROOT / name, tmp_path / "a clone" / name)
     for name in ("Dockerfile", "pyproject.toml", "setup.py", "requirements-pip.lock", "requirements.lock"):
         shutil.copy(ROOT / name, tmp_path / "a clone")
@@ -162,6 +162,18 @@ def test_only_a_foreground_job_gets_the_terminal(home: Path, line: str, has_term
     on_terminal = ["script", "--quiet", "--command", f"set -m; {line}", os.devnull]
     subprocess.run(on_terminal, cwd=home / "my app", env=env, input=b"", check=True, timeout=60)
     assert ("--tty" in command(home)) == has_terminal
+
+
+def test_image_is_built_with_the_hosts_mirrors_and_authorities(home: Path) -> None:
+    certificate = "-----BEGIN CERTIFICATE-----\nY29tcGFueQ==\n-----END CERTIFICATE-----\n"
+    (home / "company.pem").write_text(certificate)
+    (home / ".condarc").write_text("channel_alias: https://me:hunter2@mirror.invalid/conda\n")
+    assert launch(home, "doctor", SSL_CERT_FILE=str(home / "company.pem")).returncode == 0
+    calls = (home / "calls").read_text()
+    assert " --build-arg=CONDA_CHANNEL_ALIAS " in calls
+    assert "hunter2" not in calls
+    assert "--env=CONDA_CHANNEL_ALIAS" in command(home)
+    assert certificate in (home / "a clone/container/host-authorities.crt").read_text()
 
 
 def test_clean_spares_an_engine_that_is_in_use(home: Path) -> None:

@@ -129,6 +129,24 @@ def test_quickstart_falls_back_to_the_container_and_says_why(checkout: Path, var
     assert output.startswith(f"{reason}\nRunning `make quickstart` in a privileged container")
 
 
+@pytest.mark.parametrize(
+    ("programs", "prints_commands"),
+    [(["apt-get"], True), (["apt-get", "python3"], True), (["apt-get", "docker"], False), ([], False)],
+    ids=["no Python", "Debian's Python", "Docker", "not Debian"],
+)
+def test_debian_without_python_or_docker_gets_the_commands(
+    checkout: Path, programs: list[str], prints_commands: bool
+) -> None:
+    (path := checkout / "bin").mkdir()
+    (path / "make").symlink_to(str(shutil.which("make")))
+    for name in programs:
+        script(path / name, "echo too old >&2; exit 1")
+    status, calls, output = run(checkout, "make", "quickstart", PATH=str(path), PYTHON="python3", FAIL="launcher")
+    assert status != 0
+    assert ("\n  container/install-runtimes\n  make quickstart\n" in output) is prints_commands
+    assert calls == ([] if prints_commands else ["launcher --exec"])
+
+
 def test_settings_and_failures_pass_through_the_container(checkout: Path) -> None:
     status, calls, _ = run(checkout, "make", "scenarios", "CONTAINER=yes", "N=3", FAIL="scenarios")
     assert status != 0

@@ -183,5 +183,5 @@ def test_every_step_becomes_a_junit_case(tmp_path: Path) -> None:
 def test_one_installation_runs_quickstart_once() -> None:
     steps = [step for phase in PHASES for steps in phase.values() for step in steps]
     assert {step.account for step in steps} == {USER}
-    assert sum("make quickstart" in step.script for step in steps) == 1
+    assert sum("make quickstart" in step.script for step in steps if not step.refusal) == 1
     assert "make clean" in steps[-1].script

@@ -26,7 +26,7 @@ def main(
     """
     if sys.version_info[:2] < MINIMUM_PYTHON:
         needed, running = (".".join(map(str, version)) for version in (MINIMUM_PYTHON, sys.version_info[:2]))
-        advice = f"run `make setup PYTHON=python{needed}` where that one is installed"
+        advice = "on Debian, `container/install-runtimes` installs it; to use your own, pass PYTHON=PATH to make"
         print(f"swarmdrill needs Python {needed} or later and this is {running}: {advice}", file=sys.stderr)
         return TOO_OLD_EXIT_CODE
     parser = argparse.ArgumentParser(prog="python3 -m swarmdrill._internal.host.setup", description=__doc__)
