@@ -77,7 +77,7 @@ swarmdrill certify:
         if ! command -v python3.15 > /dev/null; then
           python3 -m venv /tmp/conda || exit 3
           /tmp/conda/bin/pip install --quiet --disable-pip-version-check py-rattler==0.30.2 || exit 3
-          /tmp/conda/bin/python -c 'from asyncio import run; import os, sys, rattler as r; run(r.install(run(r.solve([os.path.join(os.getenv("CONDA_CHANNEL_ALIAS", ""), "conda-forge")], ["python=3.15", "nodejs=26"], r.Gateway(sys.prefix + "/index"), virtual_packages=r.VirtualPackage.detect())), sys.argv[1], cache_dir=sys.prefix + "/cache", show_progress=False))' /opt/swarmdrill-runtimes || exit 3
+          /tmp/conda/bin/python -c 'from asyncio import run; import os, sys, rattler as r; run(r.install(run(r.solve([os.path.join(os.getenv("CONDA_CHANNEL_ALIAS", ""), "conda-forge")], ["python=3.15", "nodejs=26"], r.Gateway(sys.prefix + "/index"), virtual_packages=r.VirtualPackage.detect())), sys.argv[1], cache_dir=sys.prefix + "/cache", show_progress=False)); os._exit(0)' /opt/swarmdrill-runtimes || exit 3
           ln --symbolic --force /etc/ssl/certs/ca-certificates.crt /opt/swarmdrill-runtimes/ssl/cacert.pem || exit 3
           echo cafile=/etc/ssl/certs/ca-certificates.crt | install -D --mode=644 /dev/stdin /opt/swarmdrill-runtimes/etc/npmrc || exit 3
           ln --symbolic --force /opt/swarmdrill-runtimes/bin/{python3.15,node,npm} /usr/local/bin || exit 3
