@@ -127,9 +127,9 @@ def _generate_html(
     timeout: float,
     preloaded: PreloadedGenerator | None,
 ) -> str:
-    # Copy to a plain name: the generator treats its argument as a glob pattern, so it would not find "run [2]", and its
-    # patterns do not follow links (allure 3.34, fileSystem.js).
-    shutil.copytree(results, work_dir / "results")
+    # Link to a plain name: the generator treats its argument as a glob pattern, so it would not find "run [2]"
+    # (allure 3.34, fileSystem.js).
+    (work_dir / "results").symlink_to(results)
     (work_dir / "allurerc.json").write_text(json.dumps(build_generator_config(results, history)), encoding="utf-8")
     if history is not None:
         history.parent.mkdir(parents=True, exist_ok=True)
