@@ -110,7 +110,8 @@ def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) 
     """
     if not earlier or not later:
         return None
-    before, after = collect_evidence(claim, earlier).counts, collect_evidence(claim, later).counts
+    before = _count_trials(earlier, _list_outcomes(claim, earlier))
+    after = _count_trials(later, _list_outcomes(claim, later))
     if not before.evidence_count or not after.evidence_count:
         return None
 
@@ -124,13 +125,12 @@ def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) 
 
 def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
     """Combine one scenario's records into evidence for `claim`. `records` must be non-empty and oldest first."""
-    counts = TrialCounts()
     observations: dict[tuple[Outcome, tuple[Comparison, ...]], DistinctObservation] = {}
     no_verdict_reasons: list[str] = []
     workarounds = Counter[str]()
-    for run, record in records:
-        outcome = trial_verdict(claim, record, run.engine)  # None if the trial says nothing about the claim
-        counts += _count_one_trial(record, outcome)
+    outcomes = _list_outcomes(claim, records)
+    counts = _count_trials(records, outcomes)
+    for (run, record), outcome in zip(records, outcomes, strict=True):
         if outcome is Outcome.HELD:
             workarounds.update(find_workarounds_used(claim, record))
         if outcome is None or outcome is Outcome.UNKNOWN:
@@ -163,12 +163,19 @@ def _deciding_comparisons(claim: str, record: ScenarioRecord, outcome: Outcome) 
     return tuple(Comparison(each.expected, each.observed) for each in verdicts)
 
 
-def _count_one_trial(record: ScenarioRecord, outcome: Outcome | None) -> TrialCounts:
-    if outcome is not None:
-        return TrialCounts(**{outcome.value: 1})  # each outcome's value is the name of its field
-    if record.status == "broken":
-        return TrialCounts(broken=1)
-    return TrialCounts(skipped=1) if record.status == "skipped" else TrialCounts()
+def _list_outcomes(claim: str, records: RunRecordPairs) -> list[Outcome | None]:
+    """Return each trial's verdict, or None if it says nothing about the claim."""
+    return [trial_verdict(claim, record, run.engine) for run, record in records]
+
+
+def _count_trials(records: RunRecordPairs, outcomes: Sequence[Outcome | None]) -> TrialCounts:
+    counts = Counter[str]()  # by the name of the field
+    for (_, record), outcome in zip(records, outcomes, strict=True):
+        if outcome is not None:
+            counts[outcome.value] += 1
+        elif record.status in ("broken", "skipped"):
+            counts[record.status] += 1
+    return TrialCounts(**counts)
 
 
 def _reason_without_verdict(claim: str, record: ScenarioRecord) -> str:
