@@ -121,8 +121,8 @@ def describe_unknown_version(line: str, package: str, version: str, offered: Seq
     upstream = re.split("[-~]", version)[0]
     if same := [each for each in offered if re.split("[-~]", each)[0] == upstream]:
         return message(
-            "The step `{line}` pins {package} to {version}, but the lab's nodes run Debian, and have that version as "
-            "{offered}. Change the pin to '{pin}', which matches on any distribution.",
+            "The step `{line}` pins {package} to {version}, but the lab has that version as {offered}. Change the "
+            "pin to '{pin}', which matches on any distribution. Do the same for every such pin, also in the rollback.",
             line=line,
             package=package,
             version=version,
