@@ -15,7 +15,9 @@ DOCKERS, DEBIANS = "Docker's own build", "Debian's build"
 def plan(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("pytest.toml").write_text("[pytest]\n")
-    Path("compose.yaml").write_text("services: {web: {image: nginx, ports: [{target: 80, published: 80, mode: host}]}}\n")
+    Path("compose.yaml").write_text(
+        "services: {web: {image: nginx, ports: [{target: 80, published: 80, mode: host}]}}\n"
+    )
 
     def run(upgrade, before, after):
         drill = {"version": 2, "stack": "compose.yaml", "probes": [{"http": "http://{node}/"}], "upgrade": upgrade}

@@ -658,7 +658,8 @@ class Data(_Section):
     """For a real backup: one or more patterns for the files of each volume, bind mount or database, whose newest match
     [must be recent](docs/real-backups.md#check-that-every-part-is-recent). `certify` and `upgrade` ignore them."""
     any_age: list[fields.Text] = []
-    """For a real backup: the volumes, bind mounts and databases whose age is not checked. All other checks remain."""
+    """For a real backup: the volumes, bind mounts and databases whose age is not checked, and whose contents may stand
+    still. All other checks remain."""
 
     @property
     def traffic_names(self) -> list[str]:
@@ -771,8 +772,8 @@ class Drill(_Section):
     restore: list[Step] = []
     """Your restore. Required without `procedure`, except by `upgrade`."""
     verify_starts_on: Literal["bare-nodes", "deployed-stacks"] | None = None
-    """[Where the restore of a real backup starts](docs/real-backups.md#where-the-restore-starts). Without it, the disasters
-    decide. Only `verify --drill` uses it."""
+    """[Where the restore of a real backup starts](docs/real-backups.md#where-the-restore-starts). Without it, the
+    disasters decide. Only `verify --drill` uses it."""
     disasters: list[Annotated[_ListedDisaster, WrapValidator(_parse_disaster)]] = Field(
         [Disaster.STACK_REMOVED], min_length=1
     )
