@@ -51,6 +51,8 @@ def test_procedure_gets_its_result(product: Product, repository: dict[str, str],
     options = (f"--from={OLD}", f"--to={NEW}+docker", f"--drill={CASES / case}.yaml", f"--reports-dir={reports}")
     process = product.swarmdrill("upgrade", *options, seconds=1500, **repository)
     assert process.returncode == status, process.stdout + process.stderr
+    if case.endswith("move-to-docker-ce"):  # the nodes run Debian 13
+        assert " trixie, containerd 2" in (reports / "upgrade.md").read_text(encoding="utf-8")
     if status == 1:
         assert words in json.loads((reports / "upgrade.json").read_bytes())["causes"]
     elif status == 2:

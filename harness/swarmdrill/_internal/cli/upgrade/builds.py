@@ -10,6 +10,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import engine_choice
 from swarmdrill._internal.cli.certify.output import print_warnings
+from swarmdrill._internal.commands.upgrade.procedure.apt_mirror import select_build_for_suite
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.lab.machines.build import docker_repository, releases, sandbox, sources
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
@@ -57,6 +58,16 @@ def _find_newest_containerd(release: EngineRelease) -> str:
     record.parent.mkdir(parents=True, exist_ok=True)
     record.write_text(versions[-1], encoding="utf-8")
     return versions[-1]
+
+
+def name_sources(request: UpgradeRequest, *, are_offered: bool) -> dict[str, str]:
+    """Return each version's source. If the versions `are_offered` to the user's steps, it suits the nodes' Debian."""
+    suite = releases.find_release(request.versions[0]).suite
+    sources_by_name = {}
+    for name in request.versions:
+        release = releases.find_release(request.build_of(name))
+        sources_by_name[name] = (select_build_for_suite(release, suite) if are_offered else release).source
+    return sources_by_name
 
 
 def describe_builds(request: UpgradeRequest) -> Iterator[Message]:

@@ -44,6 +44,7 @@ _POLICY_RC_PATH = "/usr/sbin/policy-rc.d"
 _FORBID_SERVICE_STARTS = f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY_RC_PATH}; chmod +x {_POLICY_RC_PATH}"
 _ALLOW_SERVICE_STARTS = f"rm {_POLICY_RC_PATH}"
 _STOP_DOCKER, _START_DOCKER = "systemctl stop docker.socket docker", "systemctl start docker"
+_RELOAD_UNITS = "systemctl daemon-reload"
 _RESTART_CONTAINERD = "systemctl restart containerd"
 # Print NAME=VERSION for each package in the directory $1, and write an APT_CONFIG that offers them to apt.
 _PIN_PACKAGES = """\
@@ -192,7 +193,8 @@ class DockerInstaller:
             # Downgrading containerd orphans running containers (docs/docker-behaviour.md), so keep Docker stopped.
             machine.stop_docker()
             line = f"{_FORBID_SERVICE_STARTS}; trap '{_ALLOW_SERVICE_STARTS}' EXIT; {command}"
-            self.actions.add_commands([machine], _STOP_DOCKER, _FORBID_SERVICE_STARTS, command, _ALLOW_SERVICE_STARTS)
+            guarded = f"(trap '{_ALLOW_SERVICE_STARTS}' EXIT; {command})"  # an operator's shell goes on afterwards
+            self.actions.add_commands([machine], _STOP_DOCKER, _FORBID_SERVICE_STARTS, guarded)
         else:
             self.actions.add_commands([machine], command)
         line = f"export APT_CONFIG={PACKAGE_DIRECTORY}/{engine}.conf; {line}"
@@ -203,7 +205,8 @@ class DockerInstaller:
             error_type = LabBroken if _LAB_FAULT_PATTERN.search(result.stdout + result.stderr) else ConditionNotMet
             raise error_type(message("{machine} reported: {words}", machine=machine, words=error))
         self.engine_by_node[machine.name] = engine
-        machine.run("systemctl daemon-reload")  # not every package does that after replacing its unit
+        machine.run(_RELOAD_UNITS)  # not every package does that after replacing its unit
+        self.actions.add_commands([machine], _RELOAD_UNITS)
 
     def restart(self, machines: Sequence[Machine]) -> None:
         """Restart containerd and Docker, and unlock. Raises ConditionNotMet if an engine does not start."""

@@ -76,7 +76,7 @@ def provide_mirror(roles: MachineRoles, original: EngineRelease, target: EngineR
 def download_offered_packages(original: EngineRelease, target: EngineRelease, dpkg_status: str) -> list[Path]:
     """Return the mirror's .deb files, for nodes that have this text in /var/lib/dpkg/status."""
     debs: list[Path] = []
-    for release in (original, _select_build_for_suite(target, original.suite)):
+    for release in (original, select_build_for_suite(target, original.suite)):
         debs += [*packages.download_engine_packages(release), *packages.download_companion_packages(release)]
     if sources.has_apt():
         tools = (*_INSTALLED_TOOLS, *_OFFERED_TOOLS)
@@ -84,7 +84,7 @@ def download_offered_packages(original: EngineRelease, target: EngineRelease, dp
     return debs
 
 
-def _select_build_for_suite(release: EngineRelease, suite: str) -> EngineRelease:
+def select_build_for_suite(release: EngineRelease, suite: str) -> EngineRelease:
     """Return Docker's build for the nodes' Debian release, if it has one, because versions are named after that."""
     if release.is_from_docker and release.suite != suite:
         with suppress(UsageProblem):

@@ -183,7 +183,10 @@ def _release_from_docker_repository(name: str) -> EngineRelease:
 
 def for_suite(release: EngineRelease, suite: str) -> EngineRelease:
     """Return a release of Docker's repository as it is built for another Debian suite."""
-    return replace(release, suite=suite, repository=release.repository.replace(f" {release.suite} ", f" {suite} "))
+    repository = release.repository.replace(f" {release.suite} ", f" {suite} ")
+    return replace(
+        release, suite=suite, repository=repository, origin=release.origin.removesuffix(release.suite) + suite
+    )
 
 
 def _read_catalogue(file: Path) -> dict[str, EngineRelease]:
