@@ -39,13 +39,15 @@ class CommandResult:
     details: str = ""  # the full text for the terminal
     answers: Sequence[Answer] = ()  # the same as on the terminal
     job_answers: Sequence[Answer] = ()  # of a batch's jobs, which have each added their own to the job summary
+    repeats_verdict: bool = True  # after the rows
 
     def as_text(self) -> str:
-        """Return the verdict's line, which scripts read, before and after the indented rows."""
+        """Return the verdict's line, which scripts read, before and usually also after the indented rows."""
         rows = (line.lstrip() for answer in (*self.answers, *self.job_answers) for line in answer.format())
         verdict = escape_unprintable(localized(self.verdict).strip())
         text = "\n  ".join((verdict, *map(localized, (*self.reasons, *rows))))
-        return redact(f"{text}\n{verdict}" if self.answers or self.job_answers else text)
+        has_rows = self.answers or self.job_answers
+        return redact(f"{text}\n{verdict}" if has_rows and self.repeats_verdict else text)
 
     def as_markdown(self) -> str:
         """Return the verdict as a heading, the reasons and rows as lists, and the details folded away."""

@@ -1,5 +1,6 @@
 """`verify --drill` as a job that runs for a year: runs without a verdict, `--check`, `--quiet` and a night's page."""
 
+import errno
 import json
 import os
 import re
@@ -12,11 +13,13 @@ import pytest
 from fakes.nightly_job import NightlyJob, read_verdicts, write_drill
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify.certificate import listing
 from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.history import starts, store
 from swarmdrill._internal.judge.proof import MissingProof, Ruling
+from swarmdrill._internal.reports import signature
 
 GOOD, FAILED, BAD_REQUEST = ExitStatus.GOOD, ExitStatus.FAILED, ExitStatus.BAD_REQUEST
 REPORTS = Path("reports")
@@ -145,11 +148,124 @@ class TestCheck:
         assert main(["verify", "--check", "copy"]) == BAD_REQUEST
 
 
-def test_quiet_prints_the_verdict_first_and_last(job, capsys):
-    assert job.run("--quiet") == GOOD
-    first, *_, last = capsys.readouterr().out.splitlines()
-    assert first == last
-    assert first.startswith("✓")
+class TestCheckOfProof:
+    QUERY_LINE = "{service: db, exec: COMMAND, min: NUMBER}"
+
+    @pytest.fixture
+    def check(self, job, capsys):
+        stack = json.loads(Path("compose.yaml").read_text())
+        stack["services"]["db"] = {"image": "postgres:17", "volumes": ["rows:/var/lib/postgresql/data"]}
+        stack["volumes"]["rows"] = {}
+        Path("compose.yaml").write_text(json.dumps(stack))
+
+        def run(**data):
+            write_drill(data={"databases": ["db"], **data})
+            return job.run("--check"), capsys.readouterr().err
+
+        return run
+
+    @pytest.mark.parametrize(
+        ("query", "accepted", "expected"),
+        [
+            (None, [], BAD_REQUEST),
+            ({}, [], BAD_REQUEST),
+            ({"test_only": True}, [], BAD_REQUEST),
+            ({"min": 5, "service": "web"}, [], BAD_REQUEST),
+            ({"min": 5}, [], GOOD),
+            ({"max_age": "26h"}, [], GOOD),
+            (None, ["db"], GOOD),
+        ],
+    )
+    def test_database_needs_a_query_or_acceptance(self, check, query, accepted, expected):
+        queries = [] if query is None else [{"service": "db", "exec": "count"} | query]
+        status, error = check(queries=queries, accept_unproven=accepted, any_age=["db"])
+        assert (status, self.QUERY_LINE in error) == (expected, expected == BAD_REQUEST)
+
+    @pytest.mark.parametrize(("queries", "mentions"), [([], 1), ([{"service": "db", "exec": "count", "min": 5}], 0)])
+    def test_advice_on_age_asks_for_a_query_only_if_there_is_none(self, check, queries, mentions):
+        status, error = check(queries=queries)
+        assert (status, error.count(self.QUERY_LINE)) == (BAD_REQUEST, mentions)
+        assert "data.backup_files" in error
+
+
+@pytest.mark.parametrize("carry", [[], ["restore"]])
+def test_check_warns_of_a_restore_script_that_is_not_carried(job, capsys, carry):
+    for script in ("backup", "restore"):
+        Path(script).write_text("#!/bin/sh\n")
+        Path(script).chmod(0o755)
+    write_drill(carry=carry)
+    assert job.run("--check", "--json") == GOOD
+    (drill,) = json.loads(capsys.readouterr().out)["drills"]
+    assert ["A step names restore," in warning for warning in drill["warnings"]] == ([] if carry else [True])
+
+
+@pytest.mark.parametrize(("doubts", "verdict"), [([], "✓ the restore succeeded"), (["Lost"], "? no verdict")])
+def test_quiet_prints_the_verdict_once_with_the_name(job, capsys, doubts, verdict):
+    job.judgement = Judgement(unknown_causes=doubts)
+    job.run("--quiet")
+    first, *rows = capsys.readouterr().out.splitlines()
+    assert first == f"{verdict}: shop"
+    assert rows
+    assert all(row.startswith("  ") for row in rows)
+
+
+class TestPageOfTheYear:
+    PAGE = REPORTS / "verifications.html"
+
+    def read_headlines(self, page=PAGE):
+        return re.findall(r'<p class="verdict \w+">.*(no verdict|good)\.?</p>', page.read_text())
+
+    @pytest.mark.parametrize("option", ["no-such-copy", "--no-such-option", "--lang=tlh", "--key", "--key=absent"])
+    def test_refused_run_replaces_the_pass_until_the_next_result(self, job, option):
+        job.run()
+        assert job.run(option) == BAD_REQUEST
+        assert self.read_headlines() == ["no verdict"]
+        assert main(["certificates", "--page=y.html"]) == FAILED
+        assert self.read_headlines(Path("y.html")) == ["no verdict"]
+        job.run()
+        assert self.read_headlines() == ["good"]
+
+    def test_killed_run_leaves_no_pass(self, job, monkeypatch):
+        job.run()
+        during_restore = []
+
+        def read_page_and_restore(*arguments, restore=launcher.run_job):
+            during_restore.extend(self.read_headlines())
+            return restore(*arguments)
+
+        monkeypatch.setattr(launcher, "run_job", read_page_and_restore)
+        job.run()
+        assert (during_restore, self.read_headlines()) == (["no verdict"], ["good"])
+
+    def test_other_drill_keeps_its_pass_and_does_not_hide_the_refusal(self, job):
+        write_drill("other.yaml", name="other")
+        job.run()
+        job.run("--no-such-option")
+        job.run(drill="other.yaml")
+        assert self.read_headlines() == ["good", "no verdict"]
+
+    def test_own_key_is_used_and_the_page_goes_if_no_key_fits(self, job):
+        signature.generate_key_pair(Path("own.key"))
+        job.run("--key=own.key")
+        job.run("--key=own.key", "--no-such-option")
+        assert self.read_headlines() == ["no verdict"]
+        job.run("--key=own.key")
+        job.run("--key=mistyped.key")
+        assert not self.PAGE.exists()
+
+    @pytest.mark.parametrize("options", [(), ("--no-such-option",)])
+    def test_full_disk_leaves_neither_a_part_nor_the_old_pass(self, job, monkeypatch, options):
+        job.run()
+
+        def write_until_full(path, content, write=Path.write_bytes):
+            if self.PAGE.name not in path.name:
+                return write(path, content)
+            write(path, content[:4096])
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+
+        monkeypatch.setattr(Path, "write_bytes", write_until_full)
+        assert job.run(*options) == (BAD_REQUEST if options else GOOD)
+        assert not [*REPORTS.glob(f"*{self.PAGE.name}*")]
 
 
 def test_metrics_have_each_stores_size_and_count_accepted_data(job):

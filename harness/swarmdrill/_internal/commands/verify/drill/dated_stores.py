@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.data.exemptions import why_exempt
 from swarmdrill._internal.judge.proof import MissingProof
+from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.preflight.procedure_checks import holds_database
 from swarmdrill._internal.request.age_entries import SWARM_STATE, resolve_age_entry
 from swarmdrill._internal.request.declared import DeclaredData, Mount
@@ -21,6 +22,7 @@ class DatedStore:
         entry: its name in the drill.
         keys: Docker's names of its stores and of the services that query it.
         queries: the names of its queries that have a `max_age`.
+        needs_query: it is a database that no query tells from a new installation, and the drill does not accept that.
     """
 
     name: str
@@ -30,6 +32,7 @@ class DatedStore:
     queries: Sequence[str] = ()
     patterns: Sequence[str] = ()
     is_waived: bool = False
+    needs_query: bool = False
 
     def report_unproven(self, why: Message, next_step: Message) -> MissingProof:
         """`data.accept_unproven` cannot accept it, since that would also waive every other proof of the store."""
@@ -52,7 +55,8 @@ def list_dated_stores(declared: DeclaredData) -> list[DatedStore]:
         database_stores |= stores
         names = [name for name, query in queries.items() if _reads_database(query, service, stores, declared)]
         title = message("database {name}", name=service)
-        dated.append(_with_entries(DatedStore(title, entry, (service, *sorted(stores)), True, names), declared))
+        database = DatedStore(title, entry, (service, *sorted(stores)), True, names)
+        dated.append(_with_entries(replace(database, needs_query=_needs_query(service, declared)), declared))
     for store, entry in _list_stores(declared).items():
         if store not in database_stores:
             readers = [query for query in data.queries if store in _find_read_stores(query, declared)]
@@ -83,6 +87,13 @@ def _with_entries(store: DatedStore, declared: DeclaredData) -> DatedStore:
 def _list_database_services(declared: DeclaredData) -> dict[str, str]:
     """Return the drill's name for each service under `data.databases`."""
     return {min(declared.resolve_services(entry.service)): entry.service for entry in declared.data.databases}
+
+
+def _needs_query(service: str, declared: DeclaredData) -> bool:
+    for query in declared.data.queries:
+        if _service_of(query, declared) == service and (query.min is not None or query.max_age is not None):
+            return False
+    return service not in read_proof_rule(declared).accepted
 
 
 def _list_stores(declared: DeclaredData) -> dict[str, str]:

@@ -4,7 +4,7 @@ import calendar
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
@@ -15,9 +15,10 @@ from swarmdrill._internal.backup.inspector.formats import unsupported_format_err
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill.backup_files import BackupFile
 from swarmdrill._internal.commands.verify.drill.bundles import list_bundled_dumps
-from swarmdrill._internal.commands.verify.drill.dated_stores import DatedStore
+from swarmdrill._internal.commands.verify.drill.dated_stores import DatedStore, list_dated_stores
 from swarmdrill._internal.commands.verify.drill.dumps import is_sql_dump
 from swarmdrill._internal.judge.proof import MissingProof
+from swarmdrill._internal.request.declared import DeclaredData
 
 MAX_GROUPS = 1000  # a plain copy of a volume has a group for each file
 _MAX_SHOWN = 8
@@ -118,10 +119,16 @@ class PatternAdvisor:
         return missing
 
     def _advise_on_database(self, store: DatedStore) -> Message:
+        if not store.needs_query:
+            return message(
+                "Add `{line}` to data.backup_files. To check all but the age, add {name} to data.any_age.",
+                line=self._suggest_line(store),
+                name=store.entry,
+            )
         return message(
             "Add `{line}` to data.backup_files, and `{query}` to data.queries, with a command that counts the rows of "
             "a main table. To check all but the age, add {name} to data.any_age.",
-            query=f"{{service: {quote_key(store.entry)}, exec: COMMAND, min: NUMBER}}",
+            query=_suggest_query(store),
             line=self._suggest_line(store),
             name=store.entry,
         )
@@ -146,6 +153,22 @@ class PatternAdvisor:
             fitting = [group for group in others if group.newest.repository] or others
         is_clear = fitting is dumps or len({group.pattern for group in fitting}) == 1
         return fitting[0] if is_clear else None
+
+
+def describe_missing_queries(declared: DeclaredData) -> Iterator[MissingProof]:
+    """Yield the missing proof of each database that no restore could prove, because it has no query."""
+    for store in list_dated_stores(declared):
+        if store.needs_query:
+            why = message("No query with `min` or `max_age` tells its data from that of a new installation")
+            advice = message(
+                "Add `{query}` to data.queries, with a command that counts the rows of a main table.",
+                query=_suggest_query(store),
+            )
+            yield store.report_unproven(why, advice)
+
+
+def _suggest_query(store: DatedStore) -> str:
+    return f"{{service: {quote_key(store.entry)}, exec: COMMAND, min: NUMBER}}"
 
 
 def format_line(entry: str, pattern: str) -> str:

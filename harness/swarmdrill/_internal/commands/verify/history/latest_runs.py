@@ -66,12 +66,12 @@ def find_unfinished(standings: Mapping[str, Standing], starts: Iterable[Start]) 
     """Return each drill's later run that has no result, by the drill's name. One that has ended outranks others."""
     unfinished: dict[str, Start] = {}
     for start in sorted(starts, key=lambda start: start.is_running):
-        for run in _select_superseded(start, standings.values()):
+        for run in select_superseded(start, standings.values()):
             unfinished.setdefault(run.name, start)
     return unfinished
 
 
-def _select_superseded(start: Start, standings: Iterable[Standing]) -> list[PastRun]:
+def select_superseded(start: Start, standings: Iterable[Standing]) -> list[PastRun]:
     """Return the latest runs that a start should have followed, which are those that are most like it.
 
     So a mistyped drill file counts for all drills, until each has run again.

@@ -1,8 +1,9 @@
 """Render the page that shows a manager or an auditor the last year of `verify --drill`. It is not signed."""
 
 import statistics
+import sys
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from pathlib import Path
@@ -11,13 +12,17 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 from swarmdrill._internal.base.languages import current_language
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.commands.verify.history import baseline
+from swarmdrill._internal.commands.verify.history import baseline, latest_runs
 from swarmdrill._internal.commands.verify.history.records import Unit
+from swarmdrill._internal.commands.verify.history.starts import Start, read_starts
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.commands.verify.year import charts
 from swarmdrill._internal.commands.verify.year.nights import Gap, Night, find_gaps, group_by_drill, read_chain
 from swarmdrill._internal.reports import owned_files, signature, templates
 from swarmdrill._internal.reports.result_chain import Chain
+
+# It loads only on POSIX systems.
+lazy from swarmdrill._internal.base import directories
 
 PAGE_FILE = "verifications.html"
 _MISSED, _ACCEPTED = "missed", "accepted"
@@ -40,6 +45,7 @@ class _DrillYear:
     figures: Sequence[tuple[Message, Message]]
     time_charts: Sequence[charts.Chart]
     size_charts: Sequence[charts.Chart]
+    undecided_since: datetime | None  # the start of a later run that has no result
 
     @property
     def open_gap(self) -> Gap | None:
@@ -48,17 +54,30 @@ class _DrillYear:
 
 
 def write_page(file: Path, reports: Path, key: Ed25519PublicKey, option: str = "--reports-dir") -> None:
-    """Show the results that `key` has signed. Raises UsageProblem, which suggests `option`, for a foreign file."""
+    """Show the results that `key` has signed. Raises UsageProblem, which suggests `option`, for a foreign file.
+
+    If the page cannot be written, as on a full disk, the earlier one is removed: it may show a pass as the latest.
+    """
     owned_files.require_own_html(file, option)
-    page = render(read_chain(reports, key), signature.key_id(key), datetime.now(UTC))
-    file.write_text(page, encoding="utf-8", errors="backslashreplace")
+    file = file.resolve()  # a link to the page stays a link
+    try:
+        page = render(read_chain(reports, key), signature.key_id(key), datetime.now(UTC), [*read_starts(reports)])
+        write = Path.write_bytes if sys.platform == "win32" else directories.write_atomically
+        write(file, page.encode(errors="backslashreplace"))
+    except BaseException:
+        file.unlink(missing_ok=True)
+        raise
 
 
-def render(chain: Chain[Night], key_id: str, now: datetime) -> str:
+def render(chain: Chain[Night], key_id: str, now: datetime, starts: Sequence[Start] = ()) -> str:
     environment = templates.create_environment("swarmdrill._internal.commands.verify.year", "page", current_language())
     certificate_templates = templates.create_environment("swarmdrill._internal.commands.certify.certificate", "page")
+    standings = latest_runs.find_standings(chain.results).values()
+    drills = []
+    for nights in group_by_drill(chain.results, now):
+        drills.append(_summarize(nights, now, _find_undecided_start(nights, standings, starts)))
     return environment.get_template("year.html").render(
-        drills=[_summarize(nights, now) for nights in group_by_drill(chain.results, now)],
+        drills=drills,
         chain=chain,
         key_id=key_id,
         now=now,
@@ -76,7 +95,18 @@ def _classify(night: Night) -> str:
     return _ACCEPTED if night.accepted else night.verdict.value
 
 
-def _summarize(nights: Sequence[Night], now: datetime) -> _DrillYear:
+def _find_undecided_start(
+    nights: Sequence[Night], standings: Collection[latest_runs.Standing], starts: Iterable[Start]
+) -> datetime | None:
+    """Return when the latest run began that follows these nights and has no result."""
+    times = []
+    for start in starts:
+        if any(run in nights for run in latest_runs.select_superseded(start, standings)):
+            times.append(start.began)
+    return max(times, default=None)
+
+
+def _summarize(nights: Sequence[Night], now: datetime, undecided_since: datetime | None) -> _DrillYear:
     gaps = [*find_gaps(nights, now)]
     counts = Counter(map(_classify, nights))
     counts[_MISSED] = sum(gap.nights for gap in gaps)
@@ -92,7 +122,8 @@ def _summarize(nights: Sequence[Night], now: datetime) -> _DrillYear:
             figures.append((title, message("median {median}, highest {highest}", median=median, highest=highest)))
             time_charts.append(charts.plot(title, readings, period, describe))
     calendar = charts.lay_out_calendar(_describe_days(nights, gaps))
-    return _DrillYear(nights, gaps, counts, calendar, figures, time_charts, [*_plot_sizes(nights, period)])
+    size_charts = [*_plot_sizes(nights, period)]
+    return _DrillYear(nights, gaps, counts, calendar, figures, time_charts, size_charts, undecided_since)
 
 
 def _read(nights: Sequence[Night], measure: Callable[[Night], float | None]) -> list[charts.Reading]:
