@@ -43,7 +43,10 @@ def as_database(name: str, rows_by_table: Mapping[str, int], version: object) ->
 
 
 def _as_files(name: str, files: int, size: float, version: object) -> list[StoreSize]:
-    return [StoreSize(name, Unit.FILES, files, fingerprints=(str(version),)), StoreSize(name, Unit.BYTES, int(size))]
+    return [
+        StoreSize(name, Unit.FILES, files, fingerprints=(str(version),)),
+        StoreSize(name, Unit.BYTES, int(size), files=files),
+    ]
 
 
 def _shop(days: list[date], chance: random.Random) -> Iterator[StoreSize]:

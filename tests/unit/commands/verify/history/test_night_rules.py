@@ -121,6 +121,10 @@ class TestLosses:
     def test_bytes_may_vary_and_learn_a_rotation(self):
         assert judge(files(9000, 9000, 5000, 2000, 9000, 2000, unit=Unit.BYTES)) == "...S.."
 
+    @pytest.mark.parametrize(("count", "marks"), [(1000, ".S"), (25, "..")])
+    def test_cut_files_count_if_the_store_has_many(self, count, marks):
+        assert judge([replace(store, files=count) for store in files(20_000_000, 12_200_000, unit=Unit.BYTES)]) == marks
+
     def test_sum_of_an_earlier_version_counts(self):
         old = StoreSize("db", Unit.ROWS, 1_500_000)
         assert judge([old, database(orders=100_000)]) == ".S"

@@ -132,7 +132,7 @@ class SizeReader:
         for name, files in sorted(counted.items()):
             volumes = outer_stores.get(name, ())
             yield StoreSize(name, Unit.FILES, len(files), volumes, fingerprints=(fingerprint(hashed[name]),))
-            yield StoreSize(name, Unit.BYTES, count_bytes(files), volumes)
+            yield StoreSize(name, Unit.BYTES, count_bytes(files), volumes, files=len(files))
 
 
 def _select(files: Sequence[ListedFile], patterns: Sequence[str], *, matching: bool) -> list[ListedFile]:

@@ -67,6 +67,7 @@ class StoreSize:
         parts: a database's parts by name; None for files, and in results of earlier versions.
         has_tables: False for Redis, whose databases exist only while they have keys.
         fingerprints: of its contents, each from another moment of the restore. One in common means no change.
+        files: for a size in bytes, the number of files.
 
     In a result, the parts' names and all fingerprints are sealed with the signing key (`sealing`).
     """
@@ -81,6 +82,7 @@ class StoreSize:
     parts: Mapping[str, Part] | None = None
     has_tables: bool = True
     fingerprints: tuple[str, ...] = ()
+    files: int | None = None
 
 
 @dataclass(frozen=True, config=_LENIENT)

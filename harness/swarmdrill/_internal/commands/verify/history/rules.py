@@ -98,7 +98,7 @@ def _has_lost_half(recent: Sequence[int], lessons: Sequence[Night], store: Store
 
 
 def _find_part_losses(trusted: Sequence[Night], lessons: Sequence[Night], store: StoreSize) -> Iterator[Loss]:
-    if store.unit is Unit.BYTES:
+    if store.unit is Unit.BYTES and not store.files:
         return
     last_parts = trusted[-1].store.parts
     if not last_parts or store.parts is None:  # files, or a result that has only the sum of the rows
@@ -115,14 +115,16 @@ def _find_part_losses(trusted: Sequence[Night], lessons: Sequence[Night], store:
             yield Loss(part, last_parts[part].rows, None)
             continue
         amounts = [_amount_of(night.store, part) for night in trusted if _has_part(night.store, part)]
-        if _is_within(amount, max(amounts)):  # the usual case, which needs no statistics
+        # Files can be cut without going missing, so bytes are counted in files of average size.
+        tolerated = _TOLERATED_LOSS * (amounts[-1] / store.files if store.files else 1)
+        if _is_within(amount, max(amounts), tolerated):  # the usual case needs no statistics
             continue
         level = _find_level(amounts)
-        if _is_within(amount, level):
+        if _is_within(amount, level, tolerated):
             continue
         least_share = _find_least_share(lessons, part)
         # Small counts vary by chance, so a part that is known to shrink gets both tolerances.
-        if least_share >= _LEAST_KEPT_SHARE or amount < level * least_share - _TOLERATED_LOSS:
+        if least_share >= _LEAST_KEPT_SHARE or amount < level * least_share - tolerated:
             yield Loss(part, level, amount)
 
 
@@ -136,8 +138,8 @@ def _amount_of(store: StoreSize, part: str) -> int:
     return store.parts[part].rows if store.parts and part in store.parts else 0
 
 
-def _is_within(amount: int, level: float) -> bool:
-    return amount >= level * _LEAST_KEPT_SHARE or level - amount <= _TOLERATED_LOSS
+def _is_within(amount: int, level: float, tolerated: float) -> bool:
+    return amount >= level * _LEAST_KEPT_SHARE or level - amount <= tolerated
 
 
 def _list_renamed(before: StoreSize, now: StoreSize) -> Collection[str]:
