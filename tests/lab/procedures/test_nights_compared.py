@@ -30,6 +30,7 @@ services:
     command:
       - |
         date +%N >> /uploads/log
+        date +%N > /uploads/started
         psql -h db -U postgres -c 'INSERT INTO starts VALUES (now())'
         exec sleep 9999
     volumes: ['uploads:/uploads']

@@ -36,3 +36,11 @@ def test_checksum_follows_the_content_and_not_the_time(tmp_path, store):
         return [*list_files(ListRequest(str(tmp_path / store), [], checksums=True))]
 
     assert listed("one", 1) == listed("one", 2) != listed("two", 2)
+
+
+def test_files_that_the_lab_wrote_before_the_restore_are_left_out(tmp_path):
+    for name, time in {"with its time": 10, "the lab's": 25, "without its time": 40}.items():
+        (tmp_path / name).write_text("data")
+        os.utime(tmp_path / name, (time, time))
+    request = ListRequest(str(tmp_path), [], checksums=False, skip_from=20, skip_until=30)
+    assert sorted(name for name, _, _ in list_files(request)) == ["/with its time", "/without its time"]

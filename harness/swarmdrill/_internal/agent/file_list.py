@@ -19,6 +19,9 @@ class ListRequest:
     path: str
     ignore: list[str]
     checksums: bool  # without them, each is 0
+    # Unix times. Files that were last modified between them are left out.
+    skip_from: float = 0.0
+    skip_until: float = 0.0
 
 
 def is_ignored(name: str, patterns: Sequence[str]) -> bool:
@@ -45,7 +48,8 @@ def list_files(request: ListRequest) -> Iterator[tuple[str, int, int]]:
 def _describe(path: Path, name: str, request: ListRequest) -> Iterator[tuple[str, int, int]]:
     with suppress(FileNotFoundError):  # the application has just removed it
         status = path.lstat()
-        if stat.S_ISREG(status.st_mode) and status.st_size and not is_ignored(name, request.ignore):
+        is_skipped = request.skip_from < status.st_mtime < request.skip_until or is_ignored(name, request.ignore)
+        if stat.S_ISREG(status.st_mode) and status.st_size and not is_skipped:
             yield name, status.st_size, _checksum(path) if request.checksums else 0
 
 

@@ -31,10 +31,13 @@ def fingerprint(items: Iterable[object]) -> str:
 
 
 class StoreReader:
-    """Finds and reads the listed stores and databases. Its methods raise LabBroken."""
+    """Finds and reads the listed stores and databases. Its methods raise LabBroken.
 
-    def __init__(self, declared: DeclaredData, cluster: Cluster) -> None:
-        self.declared, self.cluster = declared, cluster
+    `own_period` has the Unix times between which the lab ran the stacks without the backup. Their files are left out.
+    """
+
+    def __init__(self, declared: DeclaredData, cluster: Cluster, own_period: tuple[float, float]) -> None:
+        self.declared, self.cluster, self._own_period = declared, cluster, own_period
         self.mounts = _list_measured_mounts(declared)
 
     def find_databases(self, tasks: Sequence[RunningContainer]) -> list[FoundDatabase]:
@@ -53,7 +56,7 @@ class StoreReader:
 
     def list_files(self, place: Place, ignored: Sequence[str], *, with_checksums: bool) -> list[ListedFile]:
         machine, path = place
-        request = ListRequest(path, [*self.declared.data.ignore, *ignored], with_checksums)
+        request = ListRequest(path, [*self.declared.data.ignore, *ignored], with_checksums, *self._own_period)
         return [ListedFile(*file) for file in remote.list_files(self.cluster.machine(machine), request)]
 
     def locate_files(self, task: RunningContainer, patterns: Sequence[str]) -> Iterator[tuple[Copy, str]]:

@@ -157,7 +157,7 @@ def _restore_and_judge(
     open_watch = OpenWatch(request.watched_files, roles)
     open_watch.start(supplied.targets)
     raft_starts = RaftStarts.from_current_logs(cluster)
-    store_reader = StoreReader(declared, cluster)
+    store_reader = StoreReader(declared, cluster, (emptied.fresh.began_at if emptied else copy_began, time.time()))
     early_readings = gates.enter_context(reading_before_starts(store_reader))
     restore_began = time.time()
     images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)  # gives the nodes their images
