@@ -108,7 +108,8 @@ def test_compose_file_differs_from_the_api_only_in_pinning_and_subnets():
         differences |= {(name, key) for key, value in stack_attributes.items() if value != live_attributes[key]}
     # A Compose file has neither the nodes, on which pinning depends, nor the subnets that Docker allocates.
     # The pairs are (object, attribute); one of the services is itself named "pinned".
-    assert differences == {("proxy", "pinned"), ("pinned", "pinned"), ("front", "subnet"), ("sealed", "subnet")}
+    pinning = {("proxy", "pinned"), ("pinned", "pinned"), ("pinned", "pinned_by_label")}
+    assert differences == pinning | {("front", "subnet"), ("sealed", "subnet")}
 
 
 @pytest.mark.parametrize(
