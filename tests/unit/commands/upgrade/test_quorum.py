@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmdrill._internal.commands.upgrade.procedure.quorum import ManagementHistory
+from swarmdrill._internal.commands.upgrade.procedure.quorum import ManagementHistory, with_shutdowns_and_starts
 from swarmdrill._internal.pipeline.monitoring.monitor import Sample
 
 
@@ -42,3 +42,17 @@ def test_stopped_majority(managers, expected):
 )
 def test_outage_although_a_majority_ran(managers, expected):
     assert [*managers.find_unexplained_outages(0, 300, election_seconds=60)] == expected
+
+
+@pytest.mark.parametrize(("delay", "expected"), [(1, [["manager1", "manager2"]]), (6, [])])
+def test_restarts_overlap_from_the_signal_until_the_containers_are_loaded(delay, expected):
+    def restart(at):
+        log = (
+            f'time="1970-01-01T00:00:{at}.000000001Z" level=info msg="Processing signal \'terminated\'"\n'
+            f'time="1970-01-01T00:00:{at + 5}.000000001Z" level=info msg="Loading containers: done."\n'
+        )
+        return with_shutdowns_and_starts([(at + 2, at + 2.3)], log, since=0)
+
+    stops = {"manager1": restart(10), "manager2": restart(10 + delay), "manager3": []}
+    history = ManagementHistory(stops, [Sample(13, "no leader")], lambda _: "manager1")
+    assert [stop.managers for stop in history.find_stopped_majorities()] == expected

@@ -1,9 +1,11 @@
 """Judge a procedure's management outages by the times at which the managers' engines were stopped. Times are Unix."""
 
+import re
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 
 from swarmdrill._internal.commands.upgrade.job import QUORUM_LOSS_SECONDS
 from swarmdrill._internal.execution.background import read_watcher_log
@@ -14,6 +16,9 @@ from swarmdrill._internal.pipeline.monitoring.monitor import Sample, find_outage
 
 _MIN_MANAGERS = 3  # with fewer, no manager can be upgraded without stopping a majority
 _NOTICE_SECONDS = 2  # the time that the monitor may need to see a change
+# An engine leaves the Raft group as soon as it is told to stop, and joins it only after it has loaded its containers.
+_LEAVES, _JOINS = "Processing signal 'terminated'", "Loading containers: done."
+_LOG_TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)")
 
 
 @dataclass
@@ -28,11 +33,33 @@ class EngineTimeline:
             self._earlier[machine.name] += [*_read_states(machine), Sample(time.time(), "down")]
 
     def read_stops(self, machines: Sequence[Machine], since: float, until: float) -> dict[str, list[Period]]:
-        """Return the periods in which each machine's engine did not run."""
+        """Return the periods in which each machine's engine did not run, or was stopping or starting."""
         stops = {}
         for machine in machines:
-            stops[machine.name] = find_outages([*self._earlier[machine.name], *_read_states(machine)], since, until)
+            gaps = find_outages([*self._earlier[machine.name], *_read_states(machine)], since, until)
+            stops[machine.name] = with_shutdowns_and_starts(gaps, machine.engine_log(0), since)
         return stops
+
+
+def with_shutdowns_and_starts(gaps: Sequence[Period], log: str, since: float) -> list[Period]:
+    """Extend the periods without an engine's process to those in which its log shows it outside the Raft group.
+
+    A restart leaves a gap of under a second, so the gaps of managers that restart together need not overlap.
+    """
+    signals, loads = _find_times(log, _LEAVES), _find_times(log, _JOINS)
+    periods: list[Period] = []
+    for number, (began, ended) in enumerate(gaps):
+        previous_end = periods[-1][1] if periods else since
+        next_begin = gaps[number + 1][0] if number + 1 < len(gaps) else float("inf")
+        left = min((at for at in signals if previous_end < at < began), default=began)
+        joined = min((at for at in loads if ended < at < next_begin), default=ended)
+        periods.append((left, joined))
+    return periods
+
+
+def _find_times(log: str, words: str) -> list[float]:
+    stamps = (_LOG_TIME.search(line) for line in log.splitlines() if words in line)
+    return [datetime.fromisoformat(stamp[0]).timestamp() for stamp in stamps if stamp]
 
 
 def _read_states(machine: Machine) -> Iterator[Sample]:

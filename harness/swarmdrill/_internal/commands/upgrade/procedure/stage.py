@@ -156,7 +156,8 @@ class ProcedureStage:
             failures=failures,
             discovery=failures.get(Cause.DISCOVERY_SPLIT, ""),
             serving=failures.get(Cause.NOT_SERVING, ""),
-            discovery_recovery_seconds=None if discovery_at is None else round(discovery_at - turn.began, 1),
+            # The probe service was removed during the steps, so nothing is known of discovery before their end.
+            discovery_recovery_seconds=None if discovery_at is None else round(discovery_at - turn.ended, 1),
         )
         membership = self.membership.with_new_ids(self.installer.rejoined)
         with suppress(ConditionNotMet):  # the checks have reported that there is no leader
