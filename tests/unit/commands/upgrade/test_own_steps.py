@@ -305,6 +305,13 @@ def test_lab_neither_restarts_nor_starts_docker(rehearsal, command, cause, reaso
     assert rehearsal.report["requests"]["sent"]
 
 
+def test_error_of_apt_that_a_step_ignored_explains_the_old_version(rehearsal):
+    error = "E: Held packages were changed and -y was used without --allow-change-held-packages."
+    rehearsal.project.handlers.reply("./install", f"Reading package lists...\n{error}\nDone\n")
+    assert rehearsal.run(upgrade={"steps": [{"run": "./install"}]}) == [1, "not-upgraded"]
+    assert rehearsal.report["reasons"][1:] == [f"`./install` printed: {error}"]
+
+
 def test_procedure_finds_no_service_of_the_lab_which_returns_for_the_checks(rehearsal):
     listings = []
 

@@ -1,5 +1,7 @@
 """Check what the procedure has left: running, unlocked engines of the target version, on nodes with their settings."""
 
+import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -11,6 +13,7 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
 from swarmdrill._internal.commands.upgrade.job import StopCause, UpgradeStopped
 from swarmdrill._internal.execution.roles import current_leader
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.engine_log import FATAL_MARKERS, SHUTDOWN_LINE, STARTUP_LINE, find_crash
 from swarmdrill._internal.judge.state import SwarmObject
 from swarmdrill._internal.lab.machines.build import releases
@@ -24,6 +27,7 @@ from swarmdrill._internal.observe.state import ClusterState
 from swarmdrill._internal.pipeline.context import DrillContext
 
 _RESTART_SECONDS = 10  # the last step may have begun a restart without waiting for it
+_APT_ERROR = re.compile(r"^E: .*", re.MULTILINE)
 _INITIALIZED_LINE = "Daemon has completed initialization"
 
 
@@ -98,8 +102,8 @@ def require_unlocked(installer: DockerInstaller) -> None:
             raise UpgradeStopped(StopCause.LEFT_LOCKED, [message("the steps leave {machine} locked", machine=machine)])
 
 
-def require_versions(installer: DockerInstaller, engine_by_node: Mapping[str, str]) -> None:
-    """Raise UpgradeStopped unless each node runs its engine, and ConditionNotMet if one does not answer."""
+def require_versions(installer: DockerInstaller, engine_by_node: Mapping[str, str], runs: Sequence[StepRun]) -> None:
+    """Raise UpgradeStopped unless `runs` left each node on its engine, and ConditionNotMet if one does not answer."""
     cluster, why = installer.cluster, message("read the Docker version")
 
     def poll(machine: Machine) -> Answer[str]:
@@ -122,7 +126,17 @@ def require_versions(installer: DockerInstaller, engine_by_node: Mapping[str, st
             )
             problems.append(text)
     if problems:
-        raise UpgradeStopped(StopCause.NOT_UPGRADED, problems)
+        raise UpgradeStopped(StopCause.NOT_UPGRADED, [*problems, *_quote_apt_errors(runs)])
+
+
+def _quote_apt_errors(runs: Sequence[StepRun]) -> Iterator[Message]:
+    """Quote the errors after which a step went on."""
+    errors_by_step = defaultdict[str, list[str]](list)
+    for run in runs:
+        errors_by_step[run.title] += map(str.strip, _APT_ERROR.findall(run.result.masked_output))
+    for step, errors in errors_by_step.items():
+        if errors:
+            yield message("{step} printed: {lines}", step=f"`{step}`", lines=" | ".join(dict.fromkeys(errors)))
 
 
 def require_settings_back(before: SwarmSettings, after: SwarmSettings, *, has_window: bool) -> None:

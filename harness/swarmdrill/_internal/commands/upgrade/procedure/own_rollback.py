@@ -20,7 +20,7 @@ from swarmdrill._internal.pipeline.context import Deployment
 
 _VERSION_ADVICE = message(
     "Make the rollback install the earlier packages on every node, each as NAME=VERSION and with "
-    "`--allow-downgrades`, and then restart Docker."
+    "`--allow-downgrades`, and then restart Docker. Release any holds first, with `apt-mark unhold`."
 )
 
 

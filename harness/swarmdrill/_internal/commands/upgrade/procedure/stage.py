@@ -127,7 +127,7 @@ class ProcedureStage:
             require_healthy_lab(context.cluster, texts)
             raise UpgradeStopped(StopCause.LEFT_STOPPED, texts)
         try:
-            end_state.require_versions(installer, last.engine_by_node)
+            end_state.require_versions(installer, last.engine_by_node, driver.runs)
             end_state.require_unlocked(installer)
             installer.reload_lost_images(context.cluster.machines)
             after = end_state.SwarmSettings.read(context)
