@@ -32,11 +32,15 @@ MANAGERS = ("manager1", "manager2", "manager3")
 ClusterFactory = Callable[[], SequenceSubject]
 
 
-@pytest.fixture
-def new_cluster() -> ClusterFactory:
+def simulated_clusters() -> ClusterFactory:
     """Return a factory of simulated clusters, each with a different random seed."""
     number = count()
     return lambda: SimulatedSubject(MANAGERS, random.Random(f"cluster {next(number)}"))
+
+
+@pytest.fixture
+def new_cluster() -> ClusterFactory:
+    return simulated_clusters()
 
 
 def newest_wins(logs: Mapping[str, LogPosition]) -> Prediction:
@@ -74,7 +78,8 @@ class TestWrongModels:
     @parametrize_seeds(0, 1, 2)
     def test_newest_wins_model_is_refuted_by_a_five_step_sequence(self, new_cluster: ClusterFactory) -> None:
         """Two restored managers are a majority, so they can elect a leader that lacks the change."""
-        result = search(new_cluster, MANAGERS, examples=100, model=newest_wins)
+        # Elections are random, so with three passes the shortest sequence can seem harmless by chance.
+        result = search(new_cluster, MANAGERS, examples=100, model=newest_wins, required_passes=12, max_shrink_runs=500)
         # The pattern's \1 requires that the same two managers are backed up and restored.
         two_managers = r"(manager\d and manager\d)"
         assert re.fullmatch(
@@ -159,7 +164,7 @@ class TestBrokenLab:
 
     def test_lab_failure_while_shrinking_keeps_the_contradiction(self, new_cluster: ClusterFactory) -> None:
         """The first search only counts the runs until the contradiction. The second breaks two runs later."""
-        unshrunk = search(new_cluster, MANAGERS, examples=100, model=newest_wins, max_shrink_runs=0)
+        unshrunk = search(simulated_clusters(), MANAGERS, examples=100, model=newest_wins, max_shrink_runs=0)
         factory, calls = self.failing_factory(new_cluster, fail_at=unshrunk.sequence_count + 2)
         result = search(factory, MANAGERS, examples=100, model=newest_wins)
         assert len(calls) == unshrunk.sequence_count + 2
