@@ -4,10 +4,10 @@ import asyncio
 import sys
 from pathlib import Path
 
-from swarmdrill._internal.host.conda_mirror import locate_channel
-
 # This is optional.
 lazy import rattler  # type: ignore[import-not-found, unused-ignore]
+
+from swarmdrill._internal.host.conda_mirror import locate_channel
 
 
 async def install(package: str, prefix: Path, cache: Path) -> None:
