@@ -31,6 +31,8 @@ def job(tmp_path, monkeypatch):
 
 
 def fill(free_pages):
+    for path in REPORTS.glob("verification*.*"):  # the next run would free their pages
+        path.unlink()
     status = os.statvfs(REPORTS)
     (REPORTS / "filler").write_bytes(b"x" * (status.f_bavail - free_pages) * status.f_frsize)
 
@@ -38,8 +40,6 @@ def fill(free_pages):
 def test_chain_gets_a_whole_result_or_none(job):
     statuses = []
     while GOOD not in statuses:
-        for path in REPORTS.glob("verification*.*"):  # the next run would free their pages
-            path.unlink()
         results = len([*(REPORTS / "verifications").iterdir()])
         fill(free_pages=len(statuses))
         statuses.append(job.run())
