@@ -24,13 +24,15 @@ class ListRequest:
     skip_until: float = 0.0
 
 
+def to_glob(pattern: str, root: str = "") -> str:
+    """Return the glob for an `ignore` pattern below `root`. As in .gitignore, a bare name matches at every depth."""
+    parent = root if "/" in pattern.rstrip("/") else "*"
+    return f"{parent}/{pattern.strip('/')}"
+
+
 def is_ignored(name: str, patterns: Sequence[str]) -> bool:
-    """Whether a pattern matches a path such as /a/b, or a parent. As in .gitignore, a bare name matches anywhere."""
-    for pattern in patterns:
-        glob = f"{'' if '/' in pattern.rstrip('/') else '*'}/{pattern.strip('/')}"
-        if fnmatchcase(name, glob) or fnmatchcase(name, f"{glob}/*"):
-            return True
-    return False
+    """Whether a pattern matches a path such as /a/b, or one of its parents."""
+    return any(fnmatchcase(name, glob) or fnmatchcase(name, f"{glob}/*") for glob in map(to_glob, patterns))
 
 
 def list_files(request: ListRequest) -> Iterator[tuple[str, int, int]]:

@@ -1,4 +1,4 @@
-"""Which requests would have failed behind a load balancer. Each node gets two requests a second."""
+"""The estimate of failed requests behind a load balancer. Each node gets two requests a second."""
 
 import pytest
 

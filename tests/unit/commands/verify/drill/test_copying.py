@@ -1,4 +1,4 @@
-"""Which errors of a restore may come from the mount of its backup."""
+"""The detection of restore errors that the backup's mount may have caused."""
 
 from types import SimpleNamespace
 

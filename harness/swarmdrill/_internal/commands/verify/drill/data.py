@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
+from swarmdrill._internal.agent.file_list import to_glob
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.drill.ages import format_time
 from swarmdrill._internal.commands.verify.drill.fresh import FreshDeployment
@@ -104,11 +105,7 @@ def judge_error(error_output: str) -> QueryOutcome:
 
 def _find_files_command(path: str, ignored: Sequence[str]) -> str:
     """Return the start of a `find` command for the files that have content and are not ignored."""
-    prune_options = ""
-    for pattern in ignored:
-        parent = path if "/" in pattern.rstrip("/") else "*"  # as in .gitignore, a bare name matches at every depth
-        glob = f"{parent}/{pattern.strip('/')}"
-        prune_options += f" -path {shlex.quote(glob)} -prune -o"
+    prune_options = "".join(f" -path {shlex.quote(to_glob(pattern, path))} -prune -o" for pattern in ignored)
     return f"find -H {shlex.quote(path)}{prune_options} -type f -size +0c"
 
 

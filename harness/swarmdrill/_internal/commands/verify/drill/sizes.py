@@ -90,7 +90,9 @@ class SizeReader:
         database = databases.setdefault(found.name, _Database(has_tables=found.engine != "redis"))
         digests = self._early.find_tables(found.key, reading) if was_read_early else reading.tables
         if digests is None:
-            digests = self._reader.read_database(found, with_digests=True).tables
+            hashed = self._reader.read_database(found, with_digests=True)
+            database.is_unread |= bool(hashed.problem)  # without digests, no standstill could be seen
+            digests = hashed.tables
         database.is_unread |= bool(reading.problem)
         database.tables += reading.tables
         database.digests += digests

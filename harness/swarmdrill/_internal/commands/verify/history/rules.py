@@ -52,7 +52,7 @@ class Standstill:
 
 @dataclass(frozen=True)
 class Anomalies:
-    """How a store departs from its earlier nights. `recent` has the amounts of the last ones that were proven."""
+    """A store's losses and standstill. `recent` has its amounts on the last nights that were proven."""
 
     recent: Sequence[int] = ()
     losses: Sequence[Loss] = ()
