@@ -162,7 +162,8 @@ def _meaning(key: str, field: Mapping[str, Any]) -> str:
 
 def _type(field: Mapping[str, Any]) -> str:
     if "$ref" in field:
-        heading = HEADINGS.get(field["$ref"].rpartition("/")[2])
+        model = field["$ref"].rpartition("/")[2]
+        heading = HEADINGS.get("Step" if model == "UpgradeProcedureStep" else model)
         return f"[{heading}](#{heading.lower()})" if heading else "string"
     if "const" in field or "enum" in field:
         return ", ".join(dict.fromkeys(f"`{value}`" for value in field.get("enum") or [field["const"]]))

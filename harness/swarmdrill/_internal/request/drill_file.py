@@ -312,7 +312,7 @@ class Step(_Section):
     name: _Name | None = None
     """Shown in progress and reports instead of the command."""
     service: str | None = None
-    """Run a backup or restore step [in this service](docs/certify.md#where-the-step-runs). Without `run`, start the
+    """Run a backup or restore step [in this service](docs/drill-yaml.md#steps-in-services). Without `run`, start the
     service and wait for its exit status. Not with `on`."""
     tty: bool = False
     """Give the command a [terminal](docs/certify.md#a-terminal), as `docker exec -it` needs."""
@@ -363,7 +363,8 @@ class UpgradeSection(_Section):
     """The packages that production has now: Docker's own, or the distribution's. `steps` and `rollback` need it, unless
     `--from` implies it."""
     steps: list[UpgradeProcedureStep] = []
-    """The whole procedure, including the installation, which apt offers. Not with `before`, `reboot` or `after`."""
+    """[The whole procedure](docs/drill-yaml.md#upgrade-steps), including the installation, which apt offers. Not with
+    `before`, `reboot` or `after`."""
     before: list[NodeStep] = []
     """The short form, for each node in turn: runs before the lab installs the packages on the node."""
     reboot: bool = False
@@ -650,7 +651,7 @@ class Data(_Section):
     """Steps that repeat from the seed until the disaster, as users would. They are tried again after the restore."""
     accept_unproven: list[Annotated[fields.Text, AfterValidator(fields.to_one_line)]] = []
     """The stores, databases, queries and traffic steps that may pass [without proof](docs/data.md#data-not-proven).
-    Lost data still fails."""
+    Lost data still fails, and so does a real backup that is too old."""
     may_shrink: list[fields.Text] = []
     """For a real backup: the stores and databases that [shrink by nature](docs/verify.md#compare-with-earlier-nights),
     such as a queue. Their size is not judged."""
@@ -740,8 +741,8 @@ class Drill(_Section):
     """A [Redirect](docs/drill-yaml.md#redirect) for each service that must write to the lab instead of its real
     destination."""
     images: list[str] = []  # names of images, or paths of archives (`docker save`), to load on the nodes
-    """[Images](docs/certify.md#helper-images) to load on the nodes: names of images on this host, or `docker save`
-    archives."""
+    """Images that your scripts pass to `docker run`: names of images on this host, or `docker save` archives. With
+    `--registry`, the host pulls those that it lacks."""
     logins: list[Login] = []
     """Registry credentials, for `--registry`. The host pulls with them. In an open lab, the client also logs in after
     `prepare`."""
@@ -764,8 +765,9 @@ class Drill(_Section):
     backup: list[Step] = []
     """Your backup. Required without `procedure`, except by `upgrade`."""
     keep: list[_KeptPath] = []
-    """The absolute paths and [mounts](docs/certify.md#a-volume-as-the-destination) that the backup writes to. A path
-    that ends in `/` is a directory that exists beforehand. A disaster that destroys their disk destroys them too."""
+    """The absolute paths and [mounts](docs/certify.md#where-the-backup-is-stored) that the backup writes to. A
+    disaster that destroys their disk destroys them too. A path that ends in `/` is a directory that exists beforehand,
+    and is empty on a replacement. Leave the slash off for a file, or if your script must create the directory."""
     copied_off: bool = False
     """Production copies the `keep` paths off their node or share, so the lab [puts them
     back](docs/certify.md#where-the-backup-is-stored) before the restore."""
