@@ -77,11 +77,11 @@ def certify_with_last_backup_step(product, step, **keys):
     return product.swarmdrill("certify", str(drill), f"--reports-dir={product.tmp_path}/reports", seconds=1800)
 
 
-def upgrade(product, **keys):
+def upgrade(product, *more_options, **keys):
     """Return the exit code and the outcome of a rehearsal."""
     drill, reports = write_drill(product, **keys), product.tmp_path / "reports"
     options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", f"--drill={drill}", f"--reports-dir={reports}")
-    process = product.swarmdrill("upgrade", *options, seconds=1800)
+    process = product.swarmdrill("upgrade", *options, *more_options, seconds=1800)
     print(process.stdout, process.stderr)
     return process.returncode, json.loads((reports / "upgrade.json").read_bytes())
 
@@ -92,7 +92,8 @@ def test_built_in_upgrade_restarts_a_falsely_down_node(product):
         {"run": f"""echo 'DPkg::Post-Invoke {{"{WAIT_IN_APT}";}};' > /etc/apt/apt.conf.d/planted""", "on": "managers"},
         {"run": "systemd-run --setenv=MANAGERS bash /opt/procedure/plant.sh", "on": "client"},
     ]
-    status, outcome = upgrade(product, prepare=prepare, carry=["plant.sh"])
+    # apt gets 300 s, and the 30 attempts can take 1,000.
+    status, outcome = upgrade(product, "--timeout-scale=4", prepare=prepare, carry=["plant.sh"])
     assert status == 0
     (line,) = outcome["docker"]
     assert f"{RACE} and stayed down, so swarmdrill restarted its Docker" in line

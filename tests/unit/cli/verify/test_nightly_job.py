@@ -118,6 +118,24 @@ class TestCheck:
         assert (snapshot(), job.restores) == (before, 1)
 
     @pytest.mark.parametrize(
+        ("argument", "is_absent"),
+        [
+            ("/backup/latest", True),
+            ('"/backup/latest/uploads.tgz"', True),
+            ("/backup/uploads.tgz", False),
+            ("/backup/uploads-$DAY.tgz", False),
+            ("/backup/up*", False),
+            ("/mnt/backup/latest", False),
+            ("/backup/.", False),
+        ],
+    )
+    def test_path_that_the_copy_lacks_gets_a_warning(self, job, capsys, argument, is_absent):
+        write_drill(restore=[{"run": f"./restore {argument}"}], variables={"DAY": "1"})
+        assert job.run("--check") == GOOD
+        warnings = " ".join(capsys.readouterr().err.split())
+        assert ("copy/manager1 stands for /backup on manager1" in warnings) is is_absent
+
+    @pytest.mark.parametrize(
         ("data", "option", "error"),
         [
             ({"backup_files": {}}, "--max-age=26h", "backup_files"),

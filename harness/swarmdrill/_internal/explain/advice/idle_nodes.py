@@ -37,5 +37,7 @@ def _describe(phases: Sequence[str], machine: str) -> Message:
         fact = message("No backup or restore step ran on {machine}, which holds this data.", machine=machine)
     else:
         fact = message("No {phase} step ran on {machine}, which holds this data.", phase=phases[0], machine=machine)
-    remedy = message("Unless the steps reach it over the network, run them there too.")
+    remedy = message(
+        "The same volume name or path on another node does not reach that data. Run that part there, or over ssh."
+    )
     return message("{first} {second}", first=fact, second=remedy)

@@ -115,6 +115,23 @@ def test_result_lists_only_the_checks_that_passed(verify, users, has_passed):
     assert "private log" not in passed
 
 
+@pytest.mark.parametrize(("path", "is_absent"), [("/backup/jane-doe/a.gz", True), ("/backup/data/a.gz", False)])
+def test_failed_step_shows_whether_the_copy_has_another_layout(verify, path, is_absent):
+    error = f"gzip: {path}: No such file or directory"
+
+    def fail(_):
+        raise ShellError(error)
+
+    verify.project.handlers.add("load-dump", fail)
+    assert verify.run(restore=[{"run": "load-dump"}]) == [1, "step-failed"]
+    advice = verify.report["advice"]["step-failed"]
+    assert ("backup/manager1 stands for /backup on manager1" in advice) is is_absent
+    assert "jane-doe" not in json.dumps(verify.report)
+    (log,) = verify.project.directory.glob("state/private/verify-*.log")
+    assert "FAILED STEP" in advice
+    assert f"FAILED STEP on manager1\n    {error}" in log.read_text()
+
+
 def test_failed_step_fails_and_ends_the_restore(verify):
     assert verify.run(restore=[FAIL, *RESTORE]) == [1, "step-failed"]
     assert USERS_FILE not in verify.daemon.files

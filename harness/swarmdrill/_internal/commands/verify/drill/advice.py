@@ -4,6 +4,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.commands.verify.drill.absent_paths import advise_on_absent_path
+from swarmdrill._internal.commands.verify.drill.layout import BackupPart
 from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.explain.advice.diagnosis import advise_on_errors, join_sentences
 from swarmdrill._internal.judge.expectation_model import QueryOutcome
@@ -12,7 +14,9 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 
 # The advice that differs from that of `certify`, which has a baseline and shows the steps' output.
 _ADVICE = {
-    Cause.STEP_FAILED: message("Read the step's output in the private log. Pass real passwords with --env."),
+    Cause.STEP_FAILED: message(
+        "Search the private log for FAILED STEP to read its output. Pass real passwords with --env."
+    ),
     Cause.NOTHING_BACKED_UP: message("Check that the backup job runs, and that this is a copy of its destination."),
     Cause.STALE_BACKUP: message("Check that the backup job runs, and that this is a copy of its destination."),
     Cause.DATA_STALE: message(
@@ -36,28 +40,32 @@ def advice_for(cause: Cause) -> Message:
     return _ADVICE.get(cause, cause.advice)
 
 
-def explain_findings(findings: Sequence[Reason], runs: Sequence[StepRun], now: Observation | None) -> list[Reason]:
+def explain_findings(
+    findings: Sequence[Reason], runs: Sequence[StepRun], now: Observation | None, parts: Sequence[BackupPart]
+) -> list[Reason]:
     """Return the findings, with the advice that the steps' errors and the last observation give."""
-    return [replace(finding, specific_advice=_advise(finding, runs, now)) for finding in findings]
+    return [replace(finding, specific_advice=_advise(finding, runs, now, parts)) for finding in findings]
 
 
-def _advise(finding: Reason, runs: Sequence[StepRun], now: Observation | None) -> Message | None:
+def _advise(
+    finding: Reason, runs: Sequence[StepRun], now: Observation | None, parts: Sequence[BackupPart]
+) -> Message | None:
     if finding.cause in (Cause.STEP_FAILED, Cause.STEP_TIMED_OUT):
-        return _advise_on_step(finding, runs)
+        return _advise_on_step(finding, runs, parts)
     if now and _may_look_for_test_data(finding, now):
         hint = message("If it looks for test data, mark it with `test_only: true`.")
         return join_sentences([finding.specific_advice or advice_for(finding.cause), hint])
     return finding.specific_advice
 
 
-def _advise_on_step(finding: Reason, runs: Sequence[StepRun]) -> Message | None:
+def _advise_on_step(finding: Reason, runs: Sequence[StepRun], parts: Sequence[BackupPart]) -> Message | None:
     """The restore ends at its first failure, so that is the last run on the finding's machine."""
     run = next((run for run in reversed(runs) if run.machine == finding.machine), None)
     if run is None or finding.allowed:
         return None
     if run.succeeded:
         return _DAMAGE_ADVICE
-    known_fix = advise_on_errors(run)
+    known_fix = advise_on_absent_path(run.result.output_tail, parts) or advise_on_errors(run)
     return join_sentences([known_fix, advice_for(finding.cause)]) if known_fix else None
 
 

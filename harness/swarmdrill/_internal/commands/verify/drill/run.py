@@ -213,6 +213,7 @@ def _restore_and_judge(
     outcome.notes += [*_describe_unpinned(images), *shortener.substitutions.values()]
     findings = [*step_findings, *checkpoint.assess().failures] if checkpoint else step_findings
     concealer.declare_public(*(each.title for each in step_runs))
+    concealer.declare_public(*((str(part.source), part.target) for part in request.parts))
     require_step_needs_met(step_runs, declared, has_drill_failed=bool(without_warnings(findings)))
     last_seen = checkpoint.observation if checkpoint else None
     limitations += blame_placeholders(request.placeholders, without_warnings(findings), step_runs, last_seen)
@@ -224,7 +225,7 @@ def _restore_and_judge(
     )
     outcome.recording = concealer.conceal_record(recording).dump()
     judgement = judge_restore(recording, limitations, read_proof_rule(declared))
-    judgement = replace(judgement, findings=explain_findings(judgement.findings, step_runs, last_seen))
+    judgement = replace(judgement, findings=explain_findings(judgement.findings, step_runs, last_seen, request.parts))
     not_covered = _list_not_checked(declared, checkpoint.observation) if checkpoint else ()
     replaced = [machine.name for machine in cluster.machines] if request.starts_bare else roles.replacement_names
     assumptions = [*_describe_shares(request, cluster), *describe_assumed_logins(roles, replaced, restore_began)]
@@ -257,6 +258,8 @@ def _run_restore_steps(
             runs.append(with_earlier_damage(each, machines_by_name[each.machine], request.private_log.write))
         if first_failure := next((each for each in check_steps(runs) if not each.allowed), None):
             trace.fail_step(first_failure.text)
+            failed = next(run for run in reversed(runs) if run.machine == first_failure.machine)
+            request.private_log.write(f"FAILED STEP on {failed.machine}", failed.result.output_tail)
             break
     request.private_log.concealer.declare_public(*(step.on for step in request.drill.spec.restore))  # where they run
     notes += runner.remarks
