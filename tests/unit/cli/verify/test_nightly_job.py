@@ -4,6 +4,7 @@ import errno
 import json
 import os
 import re
+import tarfile
 import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -108,6 +109,14 @@ class TestRunWithoutVerdict:
         assert read_verdicts(*options) == expected
 
 
+@pytest.mark.parametrize("ruling", [Ruling.REFUSED, Ruling.ACCEPTED])
+def test_empty_archive_fails_even_if_its_store_may_be_unproven(job, ruling):
+    job.run()
+    tarfile.open("copy/manager1/uploads.tgz", "w:gz").close()
+    job.judgement = Judgement(missing_proof=[MissingProof("app_uploads", message("it may be new"), ruling=ruling)])
+    assert job.run() == FAILED
+
+
 class TestCheck:
     def test_good_request_boots_no_lab_and_changes_nothing(self, job, capsys):
         job.run()
@@ -116,6 +125,14 @@ class TestCheck:
         assert job.run("--check") == GOOD
         assert capsys.readouterr().out == "✓ drill.yaml: no problems found\n"
         assert (snapshot(), job.restores) == (before, 1)
+
+    def test_old_part_beside_a_new_one_gets_a_warning(self, job, capsys):
+        job.run()
+        Path("copy/manager1/job.log").write_text("done")
+        os.utime("copy/manager1/uploads.tgz", (0, time.time() - 40 * 86400))
+        capsys.readouterr()
+        assert job.run("--check") == GOOD
+        assert "uploads.tgz is the newest of its kind" in " ".join(capsys.readouterr().err.split())
 
     @pytest.mark.parametrize(
         ("argument", "is_absent"),

@@ -94,7 +94,18 @@ def check(tmp_path, monkeypatch):
     monkeypatch.setattr("time.time", lambda: NOW)
     Path("compose.yaml").write_text(STACK)
 
-    def check(data, files, *, opened=None, exclude=(), limit=LIMIT, parts=("b",), restores_state=False, row_days=0):
+    def check(
+        data,
+        files,
+        *,
+        opened=None,
+        exclude=(),
+        limit=LIMIT,
+        parts=("b",),
+        restores_state=False,
+        row_days=0,
+        unproven=(),
+    ):
         """Judge `files`, each with its age and optionally its content. The restore opens all, or those in `opened`."""
         for name, entry in files.items():
             days, content = entry if isinstance(entry, tuple) else (entry, name.encode())
@@ -109,10 +120,42 @@ def check(tmp_path, monkeypatch):
         age_check = AgeCheck(declared, listed, [], limit, restores_state=restores_state)
         watched = {file.path for file in age_check.watched_files}
         unopened = set() if opened is None else watched - {Path("b", name) for name in opened}
-        trace = RestoreTrace(unopened, {"newest row": NOW - row_days * DAY}, is_complete=True)
+        trace = RestoreTrace(unopened, {"newest row": NOW - row_days * DAY}, is_complete=True, unproven=unproven)
         return Result(age_check.judge(trace), needs_lab=not age_check.lacks_evidence)
 
     return check
+
+
+def pack_directory(kind=tarfile.DIRTYPE, entries=b""):
+    content = io.BytesIO()
+    with tarfile.open(fileobj=content, mode="w:gz", format=tarfile.GNU_FORMAT) as archive:
+        header = tarfile.TarInfo("./")
+        header.type, header.size = kind, len(entries)
+        archive.addfile(header, io.BytesIO(entries))
+    return content.getvalue()
+
+
+@pytest.mark.parametrize(
+    ("earlier_file", "opened", "unproven", "status"),
+    [
+        (False, None, ["app_uploads"], FAILED),
+        (True, ["up-2.tgz"], ["app_uploads"], FAILED),
+        (True, None, ["app_uploads"], GOOD),  # a full backup, and the changes of an idle day
+        (False, None, ["app_pages"], GOOD),  # its files have come from another archive
+    ],
+)
+def test_empty_archive_fails_a_store_without_other_proof(check, earlier_file, opened, unproven, status):
+    earlier = bundle({"a.jpg": (1, b"a")}) if earlier_file else pack_directory()
+    files = {"up-1.tgz": (1, earlier), "up-2.tgz": (0, pack_directory())}
+    result = check(volume("up-*.tgz"), files, opened=opened, unproven=unproven)
+    assert (result.status, result.failed_files) == (status, ["up-2.tgz"] if status else [])
+
+
+@pytest.mark.parametrize("kind", ["encrypted", "incremental", "cut"])
+def test_archive_that_may_stand_for_files_is_not_empty(check, kind):
+    incremental = pack_directory(b"D", b"Na.jpg\0\0")  # GNU tar's record of a file that has not changed
+    contents = {"encrypted": ENCRYPTED, "incremental": incremental, "cut": pack_directory()[:-6]}
+    assert check(volume("up.tgz"), {"up.tgz": (0, contents[kind])}, unproven=["app_uploads"]).status == GOOD
 
 
 RUNS_OF_ONE_JOB = [

@@ -132,6 +132,19 @@ def test_failed_step_shows_whether_the_copy_has_another_layout(verify, path, is_
     assert f"FAILED STEP on manager1\n    {error}" in log.read_text()
 
 
+@pytest.mark.parametrize(
+    ("error", "advice"),
+    [("gzip: stdin: unexpected end of file", "pipefail"), ("bad decrypt\ngzip: stdin: not in gzip format", "--env")],
+)
+def test_failed_step_is_blamed_on_a_password_only_if_damage_does_not_explain_it(verify, error, advice):
+    def fail(_):
+        raise ShellError(error)
+
+    verify.project.handlers.add("load-dump", fail)
+    assert verify.run(restore=[{"run": "load-dump"}]) == [1, "step-failed"]
+    assert advice in verify.report["advice"]["step-failed"]
+
+
 def test_failed_step_fails_and_ends_the_restore(verify):
     assert verify.run(restore=[FAIL, *RESTORE]) == [1, "step-failed"]
     assert USERS_FILE not in verify.daemon.files

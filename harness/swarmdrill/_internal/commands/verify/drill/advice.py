@@ -6,6 +6,7 @@ from dataclasses import replace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill.absent_paths import advise_on_absent_path
 from swarmdrill._internal.commands.verify.drill.layout import BackupPart
+from swarmdrill._internal.commands.verify.drill.privacy import DAMAGED, paraphrase_error
 from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.explain.advice.diagnosis import advise_on_errors, join_sentences
 from swarmdrill._internal.judge.expectation_model import QueryOutcome
@@ -63,7 +64,7 @@ def _advise_on_step(finding: Reason, runs: Sequence[StepRun], parts: Sequence[Ba
     run = next((run for run in reversed(runs) if run.machine == finding.machine), None)
     if run is None or finding.allowed:
         return None
-    if run.succeeded:
+    if run.succeeded or paraphrase_error(run.result.output_tail) == DAMAGED:
         return _DAMAGE_ADVICE
     known_fix = advise_on_absent_path(run.result.output_tail, parts) or advise_on_errors(run)
     return join_sentences([known_fix, advice_for(finding.cause)]) if known_fix else None

@@ -198,6 +198,9 @@ class AgeCheck:
         report = AgeReport()
         for pattern in store.patterns:
             report.add(named_files.check_pattern(store, self._matches[pattern], trace, self._limit_for(store)))
+        if store.name in trace.unproven:
+            found = [matches for pattern in store.patterns for matches in self._matches[pattern]]
+            report.add(named_files.check_for_empty_archives(found, trace))
         if store.is_waived:
             report.times.clear()
         report.times += [trace.query_times[name] for name in store.queries if name in trace.query_times]

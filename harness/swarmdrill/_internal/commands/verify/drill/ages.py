@@ -36,11 +36,13 @@ class RestoreTrace:
         unopened: the watched files that it did not open.
         query_times: the Unix time that each query with a `max_age` printed, by the query's name.
         is_complete: whether it ran to its end without a failure, so that it has opened all that it needs.
+        unproven: the names of the stores in which the lab found no proof of restored data.
     """
 
     unopened: Collection[Path]
     query_times: Mapping[str, float] = field(default_factory=dict)
     is_complete: bool = False
+    unproven: Collection[str] = ()
 
     def select_opened(self, files: Sequence[BackupFile]) -> list[BackupFile]:
         return [file for file in files if file.path not in self.unopened]

@@ -43,6 +43,16 @@ def list_bundled_dumps(archive: Path) -> list[BundledFile]:
     return sorted(dumps, key=lambda dump: dump.written, reverse=True)
 
 
+def is_empty_archive(path: Path) -> bool:
+    """Return whether a file is a complete archive of nothing but directories, and leaves no file to an earlier one."""
+    with suppress(OSError, *ARCHIVE_ERRORS):
+        for member in stream_members(path):
+            if not member.is_folder or (isinstance(member, TarMember) and member.list_unchanged_files()):
+                return False
+        return True
+    return False
+
+
 def _describe(archive: Path, member: TarMember | ZipMember) -> BundledFile:
     written = member.modified_at
     if member.lacks_time_zone:  # the archive's own time is then the better one, if the zone can explain the difference

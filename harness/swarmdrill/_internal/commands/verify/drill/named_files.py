@@ -11,7 +11,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill import dumps
 from swarmdrill._internal.commands.verify.drill.ages import STALE_ADVICE, AgeLimit, AgeReport, RestoreTrace, format_time
 from swarmdrill._internal.commands.verify.drill.backup_files import BackupFile, Matches, select
-from swarmdrill._internal.commands.verify.drill.bundles import list_bundled_dumps
+from swarmdrill._internal.commands.verify.drill.bundles import is_empty_archive, list_bundled_dumps
 from swarmdrill._internal.commands.verify.drill.dated_stores import DatedStore
 from swarmdrill._internal.commands.verify.drill.suggestions import derive_pattern, format_line
 from swarmdrill._internal.judge.reasons import Cause, Reason
@@ -82,6 +82,17 @@ def _check_matches(store: DatedStore, matches: Matches, trace: RestoreTrace, lim
     if report.missing_proof and not older:
         report.times.clear()  # the newest file's time says nothing about the data
     return report
+
+
+def check_for_empty_archives(found: Sequence[Matches], trace: RestoreTrace) -> AgeReport:
+    """Fail a store without proof of restored data if all of its files that the restore opened are empty archives."""
+    opened = [(matches, file) for matches in found for file in trace.select_opened(matches.files)]
+    if not opened or not all(is_empty_archive(file.path) for _, file in opened):
+        return AgeReport()
+    matches, file = opened[0]
+    text = message("{file} is an archive without any files", file=matches.describe(file))
+    advice = message("Check that the backup job reads the right volume or path, on the node where its service runs.")
+    return AgeReport(failures=[Reason(Cause.DATA_EMPTY, text, specific_advice=advice)])
 
 
 def is_unfinished(files: Sequence[BackupFile]) -> bool:

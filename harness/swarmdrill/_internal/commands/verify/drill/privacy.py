@@ -29,13 +29,14 @@ _VOCABULARY = (
     *CHECKS_BY_ID,
     *(each.value for each in Cause),
 )
+DAMAGED = message("the backup is damaged")
 _WRONG_PASSWORD = message("the password or key is wrong")
 # What reports say in place of a known error. The patterns cover restic, borg, gpg, age, openssl, tar, gzip and Docker.
 _BACKUP_ERRORS = {
     r"wrong password|passphrase.* incorrect|incorrect passphrase|Bad session key|bad decrypt|no identity matched": (
         _WRONG_PASSWORD
     ),
-    DAMAGE_PHRASES: message("the backup is damaged"),
+    DAMAGE_PHRASES: DAMAGED,
     r"or no key found": _WRONG_PASSWORD,  # the rest of restic's error is masked if it contains the password
     r"no snapshot found": message("the repository has no such snapshot"),
 }
