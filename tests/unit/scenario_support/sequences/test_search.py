@@ -122,7 +122,15 @@ class TestWrongModels:
         monkeypatch.setattr(
             engine, "time", SimpleNamespace(perf_counter=lambda: elapsed_seconds, monotonic=time.monotonic)
         )
-        result = search(new_cluster_after_a_minute, MANAGERS, examples=100, model=newest_wins)
+        # As above, three passes would leave the length to chance.
+        result = search(
+            new_cluster_after_a_minute,
+            MANAGERS,
+            examples=100,
+            model=newest_wins,
+            required_passes=12,
+            max_shrink_runs=500,
+        )
         steps_without_managers = [step.partition(" manager")[0] for step in steps_of(result)]
         assert steps_without_managers == ["back up", "change (change-1)", "stop all", "restore", "start all"]
 

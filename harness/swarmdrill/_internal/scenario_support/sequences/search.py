@@ -37,10 +37,7 @@ _GENERATED_PER_EXAMPLE = 200
 # Shrinking tries shorter variants. Hypothesis stops it after five minutes, and the next round resumes from there.
 _SHRINK_ROUNDS = 10
 _MAX_REPLAYED_CONTRADICTIONS = 2
-_DATABASE_KEY = b"sequences"  # the main key in Hypothesis's example database
-# Hypothesis treats examples under the main key as fully shrunk, but resumes shrinking those under this secondary key
-# (6.170, engine.py: reuse_existing_test_cases).
-_UNSHRUNK_KEY = _DATABASE_KEY + b".secondary"
+_DATABASE_KEY = b"sequences"
 
 
 @dataclass(frozen=True)
@@ -119,11 +116,7 @@ def search(
 
     def resume_shrinking() -> list[Action]:
         """Replay the stored contradiction, if any, and shrink it further."""
-        for superseded in list(store.fetch(_UNSHRUNK_KEY)):  # longer variants from earlier shrinking
-            store.delete(_UNSHRUNK_KEY, superseded)
-        for example in list(store.fetch(_DATABASE_KEY)):  # the shortest so far; Hypothesis shrinks it only if moved
-            store.move(_DATABASE_KEY, _UNSHRUNK_KEY, example)
-        if not any(store.fetch(_UNSHRUNK_KEY)):
+        if not any(store.fetch(_DATABASE_KEY)):
             return []
         return find_shortest(Phase.reuse, Phase.shrink, max_examples=_MAX_REPLAYED_CONTRADICTIONS)
 
