@@ -304,6 +304,16 @@ def test_unsafe_restore_of_a_damaged_backup_fails(drill, script):
     assert drill.run("backup-damaged", restore=script) == [1, "unsafe-restore"]
 
 
+def test_failed_restore_is_not_blamed_for_leaving_docker_running(drill):
+    def scale_before_checking(shell):
+        drill.project.docker("service update --detach --replicas=0 app_db")
+        restore(shell)
+        drill.project.docker("service update --detach --replicas=1 app_db")
+
+    assert drill.run("backup-damaged", restore=scale_before_checking) == [1, "unsafe-restore"]
+    assert "not restarted" not in json.dumps(drill.report["trials"])
+
+
 def stop_before_checking(shell):
     shell.stop_docker()
     restore(shell)

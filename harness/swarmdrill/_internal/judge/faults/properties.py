@@ -264,8 +264,10 @@ def _check_swarm_untouched(failed_restore: RestoreObservation) -> PropertyResult
     evidence = (*failed_restore.steps.failures, *failed_restore.steps.output)
     # `stopped` describes the engines and services that the restore was seen to stop. They explain other outages.
     outages = (Reason(Cause.ENGINE_LEFT_STOPPED, quoted(each), evidence=evidence) for each in failed_restore.stopped)
+    # A restore that fails is meant to leave the managers with their state.
+    harm = (failure for failure in swarm.failures if failure.cause is not Cause.NOT_RESTORED)
     return _judge_assessment(
-        replace(swarm, failures=(*outages, *swarm.failures)),
+        replace(swarm, failures=(*outages, *harm)),
         Cause.UNSAFE_RESTORE,
         lambda why: message("The restore failed only after it had touched the running swarm: {why}", why=why),
     )
