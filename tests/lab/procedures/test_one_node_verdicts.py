@@ -5,10 +5,7 @@ import json
 import pytest
 import yaml
 
-from nightly.faults.cases import Case
 from product.checkout import NEWER_ENGINE, PROVIDER, ROOT
-from swarmdrill._internal.judge.faults.observation import read_fault_recordings
-from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
 EXAMPLES = ROOT / "examples" / "procedures"
@@ -64,8 +61,10 @@ def test_backup_that_hides_a_write_error_fails_the_fault_drill(product):
     drill = cold_backup_drill()
     drill["backup"][1]["run"] += " || true"
     reports = run(product, "certify", str(write_drill(product, drill)), "--fault=destination-down", status=1)
-    (recording,) = read_fault_recordings((reports / OBSERVATIONS_FILE).read_bytes())
-    assert Case("hidden-error", violations=["false-success"]).find_mismatch(recording) == ""
+    faults = json.loads((reports / "certificate.json").read_bytes())["faults"]
+    (trial,) = faults["trials"]
+    assert [finding["id"] for finding in (*faults["findings"], *trial["findings"])] == ["false-success"]
+    assert sorted(set(trial["properties"].values()) - {"not-applicable"}) == ["holds", "violated"]
 
 
 def test_verify_drill_restores_a_volume_and_queries_it(product):
