@@ -94,7 +94,8 @@ def test_real_backup_is_restored_into_the_deployed_stack(product, monkeypatch):
 @pytest.mark.nightly
 def test_nothing_that_the_lab_made_passes_for_an_empty_backup(product):
     status, result = verify(product, {})
-    assert status == 3
+    assert status == 1
+    assert "is an archive without any files" in result
     assert "A new installation meets its min too" in result
     assert "instead of the backup" in result
 
