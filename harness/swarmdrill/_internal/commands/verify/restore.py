@@ -34,6 +34,7 @@ from swarmdrill._internal.judge.wording import collect_advice
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import Reply
+from swarmdrill._internal.members import autolock
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import wait_for_recovery
 
@@ -112,7 +113,7 @@ class RestoredBackup:
 
         def unlock(machine: Machine) -> Reason | None:
             key = self._unlock_keys[self._member_by_machine[machine].address]
-            reply = machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=message("the backup is locked"))
+            reply = autolock.unlock(machine, key)
             text = message("{machine} cannot be unlocked: {why}", machine=machine, why=reply.text)
             return None if reply.succeeded else Reason(Cause.NODES_LOST, text, machine.name)
 
