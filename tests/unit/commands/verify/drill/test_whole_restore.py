@@ -145,6 +145,12 @@ def test_failed_step_is_blamed_on_a_password_only_if_damage_does_not_explain_it(
     assert advice in verify.report["advice"]["step-failed"]
 
 
+def test_private_log_marks_a_step_that_may_fail(verify):
+    assert verify.run(restore=[FAIL | {"allow_failure": True}, *RESTORE]) == [0]
+    (log,) = verify.project.directory.glob("state/private/verify-*.log")
+    assert log.read_text().count("FAILED STEP") == 1
+
+
 def test_failed_step_fails_and_ends_the_restore(verify):
     assert verify.run(restore=[FAIL, *RESTORE]) == [1, "step-failed"]
     assert USERS_FILE not in verify.daemon.files

@@ -256,10 +256,10 @@ def _run_restore_steps(
         step_runs = runner.run("restore", [step], roles)
         for each in step_runs:
             runs.append(with_earlier_damage(each, machines_by_name[each.machine], request.private_log.write))
+            if any(check_steps(runs[-1:])):
+                request.private_log.write(f"FAILED STEP on {each.machine}", runs[-1].result.output_tail)
         if first_failure := next((each for each in check_steps(runs) if not each.allowed), None):
             trace.fail_step(first_failure.text)
-            failed = next(run for run in reversed(runs) if run.machine == first_failure.machine)
-            request.private_log.write(f"FAILED STEP on {failed.machine}", failed.result.output_tail)
             break
     request.private_log.concealer.declare_public(*(step.on for step in request.drill.spec.restore))  # where they run
     notes += runner.remarks
