@@ -14,8 +14,11 @@ from swarmdrill._internal.host import acceleration
 from swarmdrill._internal.host.setup.daemon import Daemon
 
 _BOOT_SECONDS = 900
-_COMMAND_SECONDS = 3600
+# Under emulation on a slow host, `upgrade` takes more than an hour.
+_COMMAND_SECONDS = 3 * 3600
+_CLEANUP_SECONDS = 600
 _EMULATED_SCALE = 10
+_TIMED_OUT = 124
 _SSH_FAILED = 255
 # The last three only make emulation faster.
 _KERNEL_OPTIONS = "console=ttyS0 net.ifnames=0 no_timer_check mitigations=off tsc=reliable init_on_alloc=0"
@@ -69,16 +72,19 @@ class Guest:
         """Run a script as the user with sudo. Return its status and output, which also goes to `log` as it comes."""
         scale = _EMULATED_SCALE if _is_emulated() else 1
         variables = f"PATH={VENV}/bin:/usr/bin {shlex.join(ENVIRONMENT)} SWARMDRILL_TIMEOUT_SCALE={scale}"
-        command = f"cd ~user && runuser -u user -- env {variables} bash -eo pipefail -c {shlex.quote(script)}"
+        # The guest enforces the limit: if only ssh ended, the script and its lab would disturb the next step.
+        shell = f"timeout {_COMMAND_SECONDS} bash -eo pipefail -c {shlex.quote(script)}"
+        command = [*self.ssh, f"cd ~user && runuser -u user -- env {variables} {shell}"]
+        seconds = _COMMAND_SECONDS + _CLEANUP_SECONDS
         with log.open("ab", buffering=0) as file:
             file.write(f"$ {script}\n".encode())
             start = file.tell()
             try:
-                status = subprocess.call(
-                    [*self.ssh, command], stdin=subprocess.DEVNULL, stdout=file, stderr=file, timeout=_COMMAND_SECONDS
-                )
+                status = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, timeout=seconds)
             except subprocess.TimeoutExpired:
-                raise LabBroken(message("A command in the guest timed out")) from None
+                status = _TIMED_OUT
+        if status == _TIMED_OUT:
+            raise LabBroken(message("A command in the guest timed out"))
         if status == _SSH_FAILED:
             raise LabBroken(message("The connection to the guest was lost"))
         return status, log.read_bytes()[start:].decode(errors="replace")
