@@ -18,7 +18,7 @@ _BOOT_SECONDS = 900
 _COMMAND_SECONDS = 3 * 3600
 _CLEANUP_SECONDS = 600
 _EMULATED_SCALE = 10
-_TIMED_OUT = 124
+_TIMED_OUT = 124  # not TIMEOUT_STATUSES: without --kill-after, 137 is no timeout
 _SSH_FAILED = 255
 # The last three only make emulation faster.
 _KERNEL_OPTIONS = "console=ttyS0 net.ifnames=0 no_timer_check mitigations=off tsc=reliable init_on_alloc=0"
