@@ -2,7 +2,6 @@
 
 import os
 import runpy
-import subprocess
 import time
 
 import pytest
@@ -22,8 +21,6 @@ def test_interface_that_the_engine_moves_just_before_its_removal_is_not_logged(t
     listings = iter([["eth0", "vx-moved", "vx-stale"]] * program["LOOKS"])
     with monkeypatch.context() as patch:
         patch.setenv("PATH", str(tmp_path))
-        # The sandbox has no /usr/bin/env.
-        patch.setattr(subprocess, "call", lambda command, **options: subprocess.run(command[1:], **options).returncode)
         patch.setattr(os, "listdir", lambda _: next(listings))
         patch.setattr(time, "sleep", lambda _: None)
         with pytest.raises(StopIteration):
