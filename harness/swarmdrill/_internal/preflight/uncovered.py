@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
+from swarmdrill._internal.base.documents.yaml_lines import format_list
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.data.exemptions import describe_exclusion, find_job_views, why_exempt
 from swarmdrill._internal.judge.data import offer_exclusion
@@ -53,18 +54,20 @@ class UncoveredData:
 
     def describe(self, mounts: Collection[Mount]) -> Iterator[Message]:
         """Say for each kind of store among `mounts` how to list it, and how to exclude it."""
-        entries_by_advice = defaultdict[Message, set[str]](set)
+        mounts_by_kind = defaultdict[tuple[str, bool, bool], list[Mount]](list)
         for mount in mounts:
-            is_bind = mount.kind == "bind"
-            entry = binds.path_to_entry(mount.name, self.declared.drill.directory) if is_bind else mount.name
-            entries_by_advice[_advise(mount)].add(entry)
-        for advice, entries in entries_by_advice.items():
+            mounts_by_kind[mount.kind, mount.is_anonymous, bool(mount.unsupported_reason)].append(mount)
+        for alike in mounts_by_kind.values():
+            entries = sorted({self._entry_of(mount) for mount in alike})
             yield message(
                 "The drill neither lists nor excludes {names:,}. {advice} {offer}",
-                names=sorted(entries),
-                advice=advice,
-                offer=offer_exclusion(describe_exclusion(sorted(entries), self.declared)),
+                names=entries,
+                advice=_advise(alike[0], entries),
+                offer=offer_exclusion(describe_exclusion(entries, self.declared)),
             )
+
+    def _entry_of(self, mount: Mount) -> str:
+        return binds.path_to_entry(mount.name, self.declared.drill.directory) if mount.kind == "bind" else mount.name
 
     def warnings(self) -> Iterator[Message]:
         """Yield the gaps that no disaster reveals, or that only a lab can confirm."""
@@ -105,14 +108,16 @@ class UncoveredData:
             )
 
 
-def _advise(mount: Mount) -> Message:
+def _advise(mount: Mount, entries: Sequence[str]) -> Message:
     if mount.unsupported_reason:
         return message("That data is not on the node's disk, so check it with data.queries.")
     if mount.is_anonymous:
         return message("An anonymous volume starts empty in every new task. Mount a named volume, and list that.")
     if mount.kind == "bind":
         return message(
-            "List that data under data.binds. Mount configuration read-only, and put a backup's destination in `keep`."
+            "List that data under data.binds, as in `{setting}`. Mount configuration read-only, and put a backup's "
+            "destination in `keep`.",
+            setting=f"data: {{binds: {format_list(entries)}}}",
         )
     return message("List that data under data.volumes, or a backup's destination in `keep`.")
 

@@ -524,7 +524,12 @@ def test_a_blank_restore_still_downloads_and_asks_for_the_hooks_dump(init):
 
 @pytest.mark.parametrize(
     ("mount", "excluded"),
-    [("./conf/config.yaml:/etc/site.yaml", ["./conf/config.yaml"]), ("./conf:/etc/site", []), ("/etc/ssl:/keys", [])],
+    [
+        ("./conf/config.yaml:/etc/site.yaml:ro", ["./conf/config.yaml"]),
+        ("./conf/config.yaml:/etc/site.yaml", []),
+        ("./conf:/etc/site", []),
+        ("/etc/ssl:/keys", []),
+    ],
 )
 def test_a_mount_in_which_an_application_may_keep_data_is_left_to_the_user(init, mount, excluded):
     write_borgmatic_config("debug: false")

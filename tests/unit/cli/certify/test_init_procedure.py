@@ -143,7 +143,7 @@ def draft_for(script):
 
 def test_backups_and_configuration_are_not_data_for_the_scripts():
     Path("db.conf").touch()
-    Path("my stack.yml").write_text(STACK.replace('["rows', '["/srv/dumps:/out", "./db.conf:/db.conf", "rows'))
+    Path("my stack.yml").write_text(STACK.replace('["rows', '["/srv/dumps:/out", "./db.conf:/db.conf:ro", "rows'))
     drill = draft_for("true")
     assert (drill.keep, drill.data.binds, drill.data.exclude) == (["/srv/dumps"], ["/srv/uploads"], ["./db.conf"])
 

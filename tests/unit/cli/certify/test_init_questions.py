@@ -185,8 +185,9 @@ def test_a_read_only_bind_mount_is_data_only_if_the_scripts_name_it(script, bind
 @pytest.mark.parametrize(
     ("mount", "excluded", "status"),
     [
-        ("./site.conf:/etc/site.conf", ["./site.conf"], ExitStatus.GOOD),
-        ("./site:/docker-entrypoint-initdb.d", ["./site"], ExitStatus.GOOD),
+        ("./site.conf:/etc/site.conf:ro", ["./site.conf"], ExitStatus.GOOD),
+        ("./site.conf:/etc/site.conf", [], ExitStatus.BAD_REQUEST),
+        ("./site:/docker-entrypoint-initdb.d", [], ExitStatus.BAD_REQUEST),
         ("./site/settings:/app/users", [], ExitStatus.BAD_REQUEST),
         ("./site:/etc/site", [], ExitStatus.BAD_REQUEST),
         ("/srv/backup/db:/backup", [], ExitStatus.GOOD),
@@ -200,6 +201,20 @@ def test_a_mount_that_may_hold_data_is_never_excluded(mount, excluded, status):
     Path("compose.yaml").write_text(UNPINNED.replace('"rows:/rows"', f'"rows:/rows", "{mount}"'))
     data = draft(*ANSWERS).data
     assert (data.binds, data.exclude, main(CHECK)) == ([], excluded, status)
+
+
+@pytest.mark.parametrize("key", ["binds", "exclude"])
+def test_the_check_prints_both_lines_for_writable_files_of_the_project(key, capsys):
+    Path("acme.json").write_text('{"certificates": [1]}')
+    Path("wg0.conf").write_text("[Peer]")
+    mounts = '"rows:/rows", "./acme.json:/etc/traefik/acme.json", "./wg0.conf:/config/wg0.conf"'
+    Path("compose.yaml").write_text(UNPINNED.replace('"rows:/rows"', mounts))
+    assert draft(*ANSWERS).data.exclude == []
+    assert main(CHECK) == ExitStatus.BAD_REQUEST
+    line = f"{key}: [./acme.json, ./wg0.conf]"
+    assert f"`data: {{{line}}}`" in " ".join(capsys.readouterr().err.split())
+    Path("drill.yaml").write_text(Path("drill.yaml").read_text().replace("\ndata:\n", f"\ndata:\n  {line}\n"))
+    assert main(CHECK) == ExitStatus.GOOD
 
 
 def test_the_bind_mounts_of_jobs_have_a_place():

@@ -10,7 +10,6 @@ from swarmdrill._internal.request.stacks import binds
 from swarmdrill._internal.request.stacks.stack_service import NodeMount, list_services
 
 _CONFIGURATION = re.compile("/(etc/|usr/local/(etc|bin)|docker-entrypoint).*")
-_PROGRAMS = re.compile("/(usr/local/bin|docker-entrypoint).*")
 _BACKUP_PLACE = re.compile(f"{BACKUP_WORD.pattern}|restic|borg|restore", re.I)
 
 
@@ -27,7 +26,7 @@ def is_storage(mount: NodeMount) -> bool:
 
 
 def may_hold_data(mount: NodeMount) -> bool:
-    """Return whether a mount is neither part of the node's system, nor configuration that comes with the project."""
+    """Return whether a draft lists a mount as data. It leaves a writable one that seems to be none to the user."""
     if mount.volume:
         return True
     if is_in_project(mount):
@@ -40,15 +39,9 @@ def may_hold_data(mount: NodeMount) -> bool:
 def is_configuration(mount: NodeMount) -> bool:
     """Return whether a mount from the project cannot be the application's data, so that a draft may exclude it.
 
-    Applications do keep data in directories below /etc, and in single files elsewhere.
+    No name shows that: applications write certificates into /etc/traefik/acme.json, and peers into wg0.conf.
     """
-    if mount.read_only or _PROGRAMS.fullmatch(str(mount.target)):
-        return True
-    path = Path(mount.path)
-    if not path.is_file():
-        return False
-    is_filled = path.stat().st_size > 0  # an empty one waits for the application to fill it, as acme.json does
-    return path.suffix in (".sh", ".conf", ".cnf") or (is_filled and bool(_CONFIGURATION.fullmatch(str(mount.target))))
+    return mount.read_only
 
 
 def is_for_backups(mount: NodeMount) -> bool:

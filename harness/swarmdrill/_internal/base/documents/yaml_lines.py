@@ -1,0 +1,13 @@
+"""Write the values of the lines that messages ask the user to add to a YAML file."""
+
+import json
+import re
+from collections.abc import Iterable
+
+
+def format_list(entries: Iterable[str]) -> str:
+    """Return names or paths as a list on one line, with quotes only where they are needed."""
+    quoted = (
+        entry if re.fullmatch(r"[\w./+-]+", entry) else json.dumps(entry, ensure_ascii=False) for entry in entries
+    )
+    return f"[{', '.join(quoted)}]"
