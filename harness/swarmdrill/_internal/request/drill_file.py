@@ -14,6 +14,7 @@ from ipaddress import IPv4Address, IPv4Network
 from operator import getitem
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
+from urllib.parse import urlsplit
 
 from pydantic import (
     AfterValidator,
@@ -38,6 +39,7 @@ from swarmdrill._internal.request.accept_entries import validate_accept_entry
 from swarmdrill._internal.request.backup_patterns import BackupPatterns
 from swarmdrill._internal.request.databases import ListedDatabase
 from swarmdrill._internal.request.disaster_names import describe_unknown_disaster, find_closest
+from swarmdrill._internal.request.entry_labels import LabelledEntry, label_entries
 from swarmdrill._internal.request.env_file import read_env_file
 from swarmdrill._internal.request.faults import Faults
 from swarmdrill._internal.request.fields import MACHINE_NAME, with_pattern_description
@@ -293,7 +295,7 @@ class Login(_Section):
     """The variable in your environment that holds the password. It appears in no report."""
 
 
-class Step(_Section):
+class Step(_Section, LabelledEntry):
     """A shell command, run as root in /opt/procedure or in a service's task."""
 
     run: str = Field(default="", min_length=1)
@@ -310,7 +312,7 @@ class Step(_Section):
     allow_failure: bool = False
     """Only warn. Otherwise a failure or timeout ends a backup on that node, and a restore on all machines."""
     name: _Name | None = None
-    """Shown in progress and reports instead of the command."""
+    """Shown in progress and reports instead of its position, such as `backup.0`. They never show the command."""
     service: str | None = None
     """Run a backup or restore step [in this service](docs/drill-yaml.md#steps-in-services). Without `run`, start the
     service and wait for its exit status. Not with `on`."""
@@ -397,7 +399,7 @@ class UpgradeSection(_Section):
         return bool(self.steps or self.rollback)
 
 
-class Probe(_Section):
+class Probe(_Section, LabelledEntry):
     """A test that the application works: a request from outside, or a command in a service's container."""
 
     http: fields.ProbeAddress | None = None
@@ -420,6 +422,8 @@ class Probe(_Section):
     """Request headers. `Host` also sets the TLS server name."""
     test_only: bool = False
     """It depends on the test data, so `verify --drill` skips it."""
+    given_name: _Name | None = Field(default=None, alias="name")
+    """Shown in reports instead of its position, such as `probes.0`. They never show the URL or the command."""
 
     def __hash__(self) -> int:
         return hash((self.url, self.service, self.exec))
@@ -447,9 +451,12 @@ class Probe(_Section):
 
     @property
     def name(self) -> str:
-        """What reports call the probe, with its secrets masked."""
-        host_headers = [f"({value})" for key, value in self.headers.items() if key.lower() == "host"]
-        return " ".join([mask_output(self.url), *host_headers]) or f"{self.service}: {mask_output(self.exec or '')}"
+        """What reports call the probe: its name, or else its position with its service or port."""
+        if self.given_name:
+            return mask_output(self.given_name)
+        address = urlsplit(self.url.replace("{node}", "node"))
+        target = self.service or f"port {address.port or (443 if address.scheme == 'https' else 80)}"
+        return f"{self.position or 'probe'} ({target})"
 
     @property
     def url(self) -> str:
@@ -1012,6 +1019,7 @@ def read_drill(path: Path, *, check_files: bool = True, model: type[Drill] = Dri
         raise file.error_at((), message("not a drill file: expected YAML keys, starting with `version: 2`"))
     models = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server, Redirect)
     spec = validate_yaml(file, model, models, _is_text_field, empty_fields=_find_empty_values(file))
+    label_entries(spec, path.parent, spec.carry)
     if spec.env_file and (env_file := path.parent / spec.env_file).exists():  # else `require_files` reports it
         spec = spec.with_env_file_variables(read_env_file(env_file))
     drill = LoadedDrill(file, spec)
