@@ -17,9 +17,15 @@ from swarmdrill._internal.base.documents.yaml_file import YamlFile
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.redaction import mask_output
+from swarmdrill._internal.base.settings import OPTIONS
+from swarmdrill._internal.host.client import probe_client
+from swarmdrill._internal.host.tools import parse_version
 from swarmdrill._internal.lab.machines import hosts
+from swarmdrill._internal.lab.machines.build import releases
+from swarmdrill._internal.lab.machines.build.engine_client import find_engine_client
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
 from swarmdrill._internal.request.compose_file import ComposeFile, expand_port_entry
+from swarmdrill._internal.request.stacks.dropped_settings import restore_dropped_settings
 from swarmdrill._internal.request.stacks.env_files import require_valid_env_file
 from swarmdrill._internal.request.variables import FREE_TEXT_KEYS, choose_placeholders, find_uses, interpolate
 
@@ -27,6 +33,8 @@ Model = dict[str, Any]  # a stack, or a part of one, as parsed YAML
 KeyPath = tuple[str | int, ...]  # a place in a file, such as ("services", "web", "ports", 0)
 OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
 _COMPOSE_VERSION = "3.9"  # the newest format that Docker 20.10 knows
+_DEFAULT_ENGINE = next(option.default for option in OPTIONS if option.name == "engine")
+_FIRST_WITH_STACK_CONFIG = (23,)
 _HOME = "/root"  # of the user who deploys in the lab; replaces `~`
 # The service keys that stacks do not support, each with the key to use instead.
 _UNSUPPORTED_KEYS = {
@@ -66,9 +74,10 @@ class ResolvedStack(ComposeFile):
         return {name: each or {} for name, each in (self.file.data.get(kind) or {}).items()}
 
 
-def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> ResolvedStack:
+def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str], engine: str = "") -> ResolvedStack:
     """Interpret a Compose file and its overrides with `docker stack config`.
 
+    If the host's client cannot read them and is older than the lab's `engine`, that engine's client is downloaded.
     If the client is older than 23.0 or rejects the files, the first file is interpreted here, so that other problems
     can still be reported. Raises UsageProblem if it is too malformed for that.
     """
@@ -80,7 +89,7 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
     placeholders = choose_placeholders(sources, variables) if unset_variables else {}  # to find the other errors too
     values = {**variables, **placeholders}
     try:
-        model = _resolve_with_docker(sources, values)  # None if the client is missing or too old
+        model = _resolve_with_docker(sources, values, engine or _DEFAULT_ENGINE)  # None without a usable client
     except UsageProblem as problem:
         model, errors = None, [*errors, problem.message]
     try:
@@ -107,26 +116,69 @@ def _locate(sources: Sequence[YamlFile], key_path: KeyPath, problem: Message) ->
     return sources[0].error_at(key_path, problem).message
 
 
-def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Model | None:
+def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, str], engine: str) -> Model | None:
     """Return the model from `docker stack config`; None if the client lacks it. Raises UsageProblem if it fails."""
     directory = sources[0].path.parent
     absent_env_files = [_check_env_files(each, variables, directory) for each in sources]  # one dict per source
-    if Path(hosts.host_without_engine().client).is_absolute():  # a Docker CLI was found
-        # Docker reads env files at once, so /dev/null stands in for the absent ones, which the lab supplies later.
-        changes = [dict.fromkeys(absent, os.devnull) for absent in absent_env_files]
-        texts = _render(sources, changes)
-        result = _run_stack_config(texts, variables, directory)
-        if result.ok and "services:" in result.stdout:
-            return _parse_docker_output(result.stdout, directory, absent_env_files)
+    program = hosts.host_without_engine().client
+    if not Path(program).is_absolute():  # no Docker CLI was found
+        _reject_overrides(sources)
+        return None
+    # Docker reads env files at once, so /dev/null stands in for the absent ones, which the lab supplies later.
+    changes = [dict.fromkeys(absent, os.devnull) for absent in absent_env_files]
+    texts = _render(sources, changes)
+    result = _run_stack_config(program, texts, variables, directory)
+    notes = []
+    if not _has_model(result):
         # Either the stack is invalid or the client lacks `stack config`. Only a client that has it lists this option.
-        if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
-            secret_values.remember_variables(variables)  # the error may quote one
-            problems = [_describe_rejection(sources, result.stderr), *_check_versions(sources, changes, variables)]
-            raise UsageProblem(message("{lines:lines}", lines=problems))
-    if len(sources) > 1:  # no usable client, and `_resolve_without_docker` cannot merge files
+        has_command = "--skip-interpolation" in _run_stack_config(program, texts, variables, directory, "--help").stdout
+        if not has_command and len(sources) == 1:
+            return None
+        newer_program, notes = _find_newer_client(program, engine)
+        if newer_program:
+            program = newer_program
+            result = _run_stack_config(program, texts, variables, directory)
+        elif not has_command:
+            _reject_overrides(sources)
+    if not _has_model(result):
+        secret_values.remember_variables(variables)  # the error may quote one
+        versions = _check_versions(program, sources, changes, variables)
+        problems = [_describe_rejection(sources, result.stderr), *versions, *notes]
+        raise UsageProblem(message("{lines:lines}", lines=problems))
+    model = _parse_docker_output(result.stdout, directory, absent_env_files)
+    restore_dropped_settings(model, [_interpolate_file(source, variables) for source in sources])
+    return model
+
+
+def _has_model(result: programs.ProgramResult) -> bool:
+    return result.ok and "services:" in result.stdout
+
+
+def _reject_overrides(sources: Sequence[YamlFile]) -> None:
+    """Raise UsageProblem for several files, which only Docker can merge."""
+    if len(sources) > 1:
         text = message("Override files need Docker CLI 23.0 or later. Upgrade the CLI, or merge the files.")
         raise sources[1].error_at((), text)
-    return None
+
+
+def _find_newer_client(program: str, engine: str) -> tuple[str | None, list[Message]]:
+    """Return the lab's client if it is newer than `program`. If that one is unavailable, return a note instead."""
+    try:
+        release = releases.find_release(releases.resolve_version(engine))
+    except UsageProblem:  # the lab's settings report an unknown engine
+        return None, []
+    host_version, lab_version = probe_client(program).version, parse_version(release.version)
+    if not host_version or lab_version < _FIRST_WITH_STACK_CONFIG or lab_version[:2] <= parse_version(host_version)[:2]:
+        return None, []
+    if newer_program := find_engine_client(release):
+        return newer_program, []
+    note = message(
+        "The stack was read by this host's Docker client {client}, because that of the lab's Docker {engine} is not "
+        "available here. If the stack needs the newer one, install it on this host.",
+        client=host_version,
+        engine=release.version,
+    )
+    return None, [note]
 
 
 def _render(sources: Sequence[YamlFile], changes: Sequence[Mapping[KeyPath, str]]) -> list[str]:
@@ -136,12 +188,12 @@ def _render(sources: Sequence[YamlFile], changes: Sequence[Mapping[KeyPath, str]
 
 
 def _check_versions(
-    sources: Sequence[YamlFile], changes: Sequence[Mapping[KeyPath, str]], variables: Mapping[str, str]
+    program: str, sources: Sequence[YamlFile], changes: Sequence[Mapping[KeyPath, str]], variables: Mapping[str, str]
 ) -> Iterator[Message]:
     """Locate each `version` that keeps Docker from accepting the files. Its own error names only the newer key."""
     others = [each for each in sources if each.texts.get(("version",), _COMPOSE_VERSION) != _COMPOSE_VERSION]
     texts = _render(sources, [{**change, ("version",): _COMPOSE_VERSION} for change in changes])
-    if others and _run_stack_config(texts, variables, sources[0].path.parent).ok:
+    if others and _run_stack_config(program, texts, variables, sources[0].path.parent).ok:
         text = message('Write `version: "{version}"`. Docker then accepts this stack.', version=_COMPOSE_VERSION)
         yield from (each.error_at(("version",), text).message for each in others)
 
@@ -157,14 +209,15 @@ def _describe_rejection(sources: Sequence[YamlFile], stderr: str) -> Message:
 
 
 def _run_stack_config(
-    texts: Sequence[str], variables: Mapping[str, str], directory: Path, *options: str
+    program: str, texts: Sequence[str], variables: Mapping[str, str], directory: Path, *options: str
 ) -> programs.ProgramResult:
     """Run `docker stack config`. The first file comes from stdin, which makes paths relative to `directory`."""
     with TemporaryDirectory() as scratch:
         files = [Path(scratch, f"{number}.yaml") for number in range(len(texts))]
         for file, text in zip(files, texts, strict=True):
             file.write_text(text, encoding="utf-8")
-        command = hosts.host_without_engine().docker_command(f"--config={scratch}", "stack", "config", *options)
+        host = replace(hosts.host_without_engine(), client=program)
+        command = host.docker_command(f"--config={scratch}", "stack", "config", *options)
         command += [f"--compose-file={each}" for each in ("-", *map(quote_compose_path, files[1:]))]
         # Without PWD, Docker would resolve the symbolic links in the directory's path.
         environment = {"HOME": _HOME, "PWD": _absolute_path(".", directory), **variables}
@@ -230,8 +283,8 @@ def _parse_docker_output(text: str, directory: Path, absent_env_files: Sequence[
     return model
 
 
-def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Model:
-    """Approximate `docker stack config` for one file: interpolate, convert types, and expand the short syntax."""
+def _interpolate_file(file: YamlFile, variables: Mapping[str, str]) -> Model:
+    """Return a file's content with its variables replaced, and with Docker's types."""
 
     def convert(value: Any, key_path: KeyPath) -> Any:
         if isinstance(value, dict):
@@ -244,7 +297,12 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
         text = interpolate(value, variables)
         return text if text == value else _convert_interpolated(text, key_path)  # only if a variable was replaced
 
-    model: Model = convert(file.data, ())
+    return dict(convert(file.data or {}, ()))
+
+
+def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Model:
+    """Approximate `docker stack config` for one file: interpolate, convert types, and expand the short syntax."""
+    model = _interpolate_file(file, variables)
     directory = file.path.parent
     for service in model["services"].values():
         _expand_service(service, directory)

@@ -110,9 +110,14 @@ def render(model: Mapping[str, object], root: str = "") -> str:
         if service.get("env_file"):
             service["env_file"] = [root + each for each in service["env_file"]]
     # Old formats reject the model's long syntax, so declare 3.9, or for newer keys "3": the client's newest format.
-    document["version"] = "3" if any(key in json.dumps(document) for key in _NEWER_KEYS) else "3.9"
+    document["version"] = "3" if _has_newer_keys(document) else "3.9"
     # Every text is quoted and every other value tagged, so that no YAML version reads one as another type.
     return yaml.safe_dump(escape_dollars(document), default_style='"', sort_keys=False)
+
+
+def _has_newer_keys(document: Model) -> bool:
+    attachments = [section(service, "networks") for service in document["services"].values()]
+    return '"driver_opts":' in json.dumps(attachments) or any(key in json.dumps(document) for key in _NEWER_KEYS)
 
 
 def _use_stand_in(service: Model) -> Iterator[Message]:
