@@ -55,9 +55,9 @@ def test_service_is_compared_with_its_baseline(before, after, expected):
 
 
 @pytest.mark.parametrize("same_ids", [False, True])
-def test_only_a_redeployment_may_omit_the_probe_service_and_nothing_may_omit_the_users(same_ids):
+def test_only_the_probe_service_may_be_missing(same_ids):
     assert check({"web": SERVER}, {}, same_ids=same_ids) == ["objects-lost"]
-    assert check({PROBE_SERVICE: SERVER}, {}, same_ids=same_ids) == (["objects-lost"] if same_ids else [])
+    assert check({PROBE_SERVICE: SERVER}, {}, same_ids=same_ids) == []
 
 
 @pytest.mark.parametrize(

@@ -147,10 +147,11 @@ def check_services(baseline: Baseline, now: Observation) -> Findings:
         yield now.report_unread(message("Services"), "services")
         return
     for name, old_service in baseline.seen.services.items():
-        is_user_service = name != PROBE_SERVICE  # the probe service is swarmdrill's own
-        if name in now.services and is_user_service:
+        if name == PROBE_SERVICE:  # the lab removes its own service before any step, and `check_discovery` tests it
+            continue
+        if name in now.services:
             yield from compare_service(name, old_service, now.services[name], baseline, now)
-        elif name not in now.services and (is_user_service or baseline.same_ids):  # a redeployment may omit the probe
+        else:
             text = message("{object} is lost", object=f"service/{name}")
             yield Reason(Cause.OBJECTS_LOST, text, subject=name, final_after=_OBJECT_SECONDS)
 

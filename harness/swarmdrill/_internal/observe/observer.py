@@ -40,7 +40,6 @@ from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import FIND_DATA_ROOT, Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, is_leaderless_error, short_error
 from swarmdrill._internal.lab.swarm.views import ManagerView, NodeView, read_manager_view
-from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import list_object_names
 from swarmdrill._internal.lab.workload.probes import ProbeService, supports_vips
 from swarmdrill._internal.observe import raft_logs
@@ -53,6 +52,7 @@ from swarmdrill._internal.observe.state import read_cluster_state
 from swarmdrill._internal.observe.tasks import Container, TaskReader, hash_mounted_files
 from swarmdrill._internal.observe.traffic import send_traffic
 
+SCHEDULING_TEST_PREFIX = f"{OWN_PREFIX}task-"
 _CALL_SECONDS = 10
 _ADDRESSES_HEADING = "addresses:"
 
@@ -181,7 +181,7 @@ class SchedulingTest:
         why = message("test that a new task can be scheduled")
         if not self._is_created:
             self.remove(manager)  # a request that timed out may have created it
-            self._name = f"{OWN_PREFIX}task-{secrets.token_hex(4)}"
+            self._name = f"{SCHEDULING_TEST_PREFIX}{secrets.token_hex(4)}"
             options = (
                 *("--detach", "--no-resolve-image", "--log-driver=none", "--network=host", "--entrypoint=sh"),
                 *("--restart-condition=on-failure", "--mode=global", f"--name={self._name}", WORKLOAD_IMAGE),
@@ -207,7 +207,6 @@ class Observer:
     started_at: float  # the Unix time when the action under test, such as a restore, began
     task_reader: TaskReader = field(default_factory=TaskReader)
     probe_service: ProbeService | None = None  # without one, `add_details` only compares the Raft logs
-    recreate_probe_service: bool = False  # if it is missing; for procedures that recreate the swarm's objects
     ignored_fields: Sequence[IgnoredField] = ()  # left out when the swarm's objects are read
     read_probes: Callable[[], Mapping[str, ProbeResult]] = dict  # returns the results of the user's probes, if any
     # Returns the managers that kept their state through a restore, and whether each was restarted.
@@ -382,9 +381,6 @@ class Observer:
                 summaries[name] = self.task_reader.summarize_service(
                     service["Spec"], tasks, self._running_containers, self.started_at, self._created_at
                 )
-        if self.recreate_probe_service and PROBE_SERVICE not in summaries:
-            leader.engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
-            services.create(leader, PROBE_SERVICE, is_global=True, networks=[PROBE_SERVICE])
         return summaries
 
     def _test_workload(self, observation: Observation, probe: ProbeService) -> Observation:
@@ -400,6 +396,9 @@ class Observer:
         dns_problems = paths = None  # None means not tested
         if self.tests_network and probe.name in observation.services:
             dns_problems = self._read_section("discovery", partial(probe.find_dns_problems, eligible))
+            probed = {container.machine for container in self._running_containers if container.service == probe.name}
+            if dns_problems == "" and not probed.issuperset(observation.eligible_machines):
+                dns_problems = None  # a task has only just started, so the other tests would leave it out
         secret_hashes = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
         if dns_problems == "":  # test traffic only once DNS works: routes spread by the same gossip as names
             paths = self._read_section("paths", partial(self._test_traffic, observation, eligible, running))

@@ -20,7 +20,7 @@ from swarmdrill._internal.judge.attribution import find_culprit
 from swarmdrill._internal.judge.checks import WORKLOAD_CHECKS, check_engines, check_leader
 from swarmdrill._internal.judge.findings import find_backup_damage
 from swarmdrill._internal.judge.observation import Baseline, Observation
-from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.judge.state import ClusterState
 from swarmdrill._internal.lab.servers.shares import list_shares
 from swarmdrill._internal.lab.swarm.parallel import on_each
@@ -44,6 +44,7 @@ class BackupResult:
     findings: Sequence[Reason]
     has_leader: bool  # after the backup
     state_after: ClusterState | None = None  # the swarm's objects; None without a leader
+    has_failed_step: bool = False  # one that failed or timed out, without `allow_failure`
 
 
 def run_backup(
@@ -66,6 +67,7 @@ def run_backup(
     context.refresh_roles()  # the leader may have changed
     passed_last_check = not journal.checkpoints or not journal.checkpoints[-1].assess().failures
     is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier_findings)
+    context.probe_deployment.remove(cluster)
     with showing_task_errors(create_observer(deployment, since=0)):
         context.data_tracker.before_backup(context.roles, backup_number, is_healthy=passed_last_check)
     backup_paths = context.spec.keep if download else ()  # `keep` lists the paths to which the backup writes
@@ -90,6 +92,7 @@ def run_backup(
         step_findings = [replace(finding, at_fault="backup") for finding in backup_checks.check_steps(step_runs)]
         journal.add_findings(step_findings)
         ended = time.time()
+    context.probe_deployment.reload_image(cluster)
     # Download before waiting for recovery, because tasks take some seconds to restart anyway.
     machines = context.roles.all_machines
     copies = backup_transfer.download(machines, backup_paths, directory, old_files, shares) if backup_paths else {}
@@ -104,7 +107,13 @@ def run_backup(
     journal.checkpoints[-1] = replace(journal.checkpoints[-1], observation=observation)
     task_stops.record("backup", began, has_leader=bool(observation.leader))
     findings = [*step_findings, *find_backup_damage(journal.checkpoints[-1], backup_number)]
-    return BackupResult(backup, findings, has_leader=bool(observation.leader), state_after=observation.state)
+    return BackupResult(
+        backup,
+        findings,
+        has_leader=bool(observation.leader),
+        state_after=observation.state,
+        has_failed_step=bool(without_warnings(step_findings)),
+    )
 
 
 def _read_state(context: DrillContext) -> ClusterState:

@@ -10,27 +10,27 @@ from swarmdrill._internal.data.tracker import DataTracker
 from swarmdrill._internal.data.traffic import Traffic
 from swarmdrill._internal.execution import servers
 from swarmdrill._internal.execution.health_intervals import IntervalShortener, shortened_fields
+from swarmdrill._internal.execution.images.loading import replaces_built_in
 from swarmdrill._internal.execution.procedure import UserProcedure, create_procedure
 from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.execution.service_steps import ProcedureRunner
 from swarmdrill._internal.execution.steps import StepRunner
 from swarmdrill._internal.execution.supplied_images import SuppliedImage
 from swarmdrill._internal.judge.faults.names import Fault
-from swarmdrill._internal.judge.observation import PROBE_SERVICE, Observation, ProbeResult, Service
+from swarmdrill._internal.judge.observation import Observation, ProbeResult, Service
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint, RecordedStep, Recording, StageFinding
 from swarmdrill._internal.judge.services import never_ran
 from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.observe.plain_containers import ContainerReader
 from swarmdrill._internal.observe.processes import RoleProcess
 from swarmdrill._internal.observe.tasks import TaskReader
 from swarmdrill._internal.pipeline.backup_transfer import TakenBackup
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
-from swarmdrill._internal.pipeline.monitoring.canary import CanaryObjects
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor
+from swarmdrill._internal.pipeline.monitoring.probe_service import ProbeDeployment
 from swarmdrill._internal.pipeline.outcome import Disruption, DrillCourse
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.request.accept_rules import accepted_fields
@@ -95,7 +95,7 @@ class CurrentRoles:
 class DrillContext:
     """The request, and the helpers that run its steps, monitor its lab and record its results.
 
-    `probe_service` is a service that swarmdrill runs on every node to test service discovery.
+    `probe_deployment` has the service that swarmdrill runs on every node during its checks, to test service discovery.
     """
 
     request: DrillRequest
@@ -106,7 +106,7 @@ class DrillContext:
     data_tracker: DataTracker
     ignored_fields: Sequence[IgnoredField] = ()
     journal: Journal = field(default_factory=Journal)
-    probe_service: ProbeService = field(default_factory=lambda: ProbeService(PROBE_SERVICE, PROBE_SERVICE))
+    probe_deployment: ProbeDeployment = field(default_factory=ProbeDeployment)
     task_reader: TaskReader = field(default_factory=TaskReader)
     interval_shortener: IntervalShortener = field(default_factory=IntervalShortener)
     traffic: Traffic = field(default_factory=Traffic, kw_only=True)
@@ -132,6 +132,7 @@ class DrillContext:
             monitor.requests_per_second = _REQUESTS_PER_SECOND_WITHOUT_TARGETS
             monitor.interval_factor = min(cluster.clock.slowdown(cluster.lab.plan().pace), _MAX_PROBE_SLOWDOWN)
             monitor.timeout_seconds *= monitor.interval_factor
+            monitor.waits_for_responses = True
         all_ignored_fields = [*accepted_fields(drill, stacks), *ignored_fields]
         shortener = IntervalShortener(
             on_shortened=lambda name: all_ignored_fields.extend(shortened_fields(name)), follows_deployment=True
@@ -148,6 +149,9 @@ class DrillContext:
             monitor,
             data_tracker,
             all_ignored_fields,
+            probe_deployment=ProbeDeployment(
+                has_canaries=drill.judge.ids == "same", uses_stand_in=replaces_built_in(stacks, cluster.lab)
+            ),
             interval_shortener=shortener,
         )
 
@@ -227,7 +231,6 @@ class Deployment:
     baseline: Observation = field(default_factory=lambda: Observation({}))
     required_responses: Mapping[str, int] = field(default_factory=dict)  # how many nodes must answer each probe
     image_ids: Mapping[str, str] = field(default_factory=dict)  # by image name
-    canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
     supplied_images: Mapping[str, SuppliedImage] = field(default_factory=dict)  # by service
     usual_processes: frozenset[RoleProcess] = field(default=frozenset(), kw_only=True)  # those that ran at the baseline
     has_lab_history: bool = field(default=False, kw_only=True)  # False for a restored real swarm, which has its own

@@ -12,7 +12,6 @@ from swarmdrill._internal.base.messages import Message, message, summarize_error
 from swarmdrill._internal.base.waiting import Answer, done_if
 from swarmdrill._internal.execution import logins, network, prerequisites, provisioning, servers
 from swarmdrill._internal.execution.health import require_healthy_lab
-from swarmdrill._internal.execution.images.loading import replaces_built_in
 from swarmdrill._internal.execution.images.sharing import share_images
 from swarmdrill._internal.execution.keep_directories import create_directories_in_stores
 from swarmdrill._internal.execution.resource_limits import describe_unenforced_limits
@@ -29,22 +28,17 @@ from swarmdrill._internal.judge.observation import Observation
 from swarmdrill._internal.judge.services import fails_to_start, is_deployed
 from swarmdrill._internal.judge.task_errors import is_missing_image_error
 from swarmdrill._internal.lab.swarm.formation import recreate_swarm
-from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload import services
-from swarmdrill._internal.lab.workload.objects import create_network
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, Deployment, DrillContext
 from swarmdrill._internal.pipeline.deployed_checks import require_shells, showing_task_errors
 from swarmdrill._internal.pipeline.earlier_tasks import create_earlier_tasks
 from swarmdrill._internal.pipeline.history import ageing_raft_log
 from swarmdrill._internal.pipeline.monitoring import probe_counts, probes
-from swarmdrill._internal.pipeline.monitoring.canary import CANARY, CanaryObjects
-from swarmdrill._internal.pipeline.monitoring.monitor import DRILL_LABEL
 from swarmdrill._internal.pipeline.recovery import create_observer, record_baseline, wait_until_deployed
 from swarmdrill._internal.request.accept_rules import with_stack_prefixes
 from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
 from swarmdrill._internal.request.drill_file import DisasterName
-from swarmdrill._internal.request.stacks.substitutes import STAND_IN_IMAGE
 
 # Task errors that no retry fixes. The lookahead exempts unavailable nodes and ports in use, which may be temporary.
 _FAILS_ON_EVERY_NODE = re.compile(
@@ -67,12 +61,14 @@ def deploy_workload(
     probe_restarts_last: bool = False,
     loaded_images: Collection[str] = (),
     on_lab_ready: Callable[[], None] = lambda: None,
+    on_prepared: Callable[[], None] = lambda: None,
     disaster: DisasterName | None = None,
     has_own_history: bool = False,
 ) -> Deployment:
     """Deploy the stacks and record the baseline. Raises UsageProblem if they never serve or a setup step fails.
 
     With `probe_restarts_last`, the monitor, not Swarm, restarts the probe service (`monitoring.probe_restarts`).
+    `on_prepared` is called between the `prepare` steps and the deployment.
     The swarm gets a `history` that suits the `disaster`, unless it `has_own_history`.
     `provisioning.provision` gets the other options.
     """
@@ -82,15 +78,17 @@ def deploy_workload(
         _prepare_lab(context, loaded_images, on_lab_ready)
         supplied_images = protect_from_pulls(request.stacks, context.roles, can_pull=may_reach_registry(context.spec))
         context.step_runner.remarks += describe_aliases(request.stacks)
-        canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
+        on_prepared()
         provisioning.deploy(context.spec, request.stacks, context.roles, host_mode_ports=request.as_host)
+        probe = context.probe_deployment  # after the stacks, so that their deployment finds no object of the lab's
+        probe.swarm_restarts_tasks = not probe_restarts_last
+        probe.create_canaries(context.cluster.managers[0])
+        probe.create(context.cluster.managers[0])
         context.journal.unenforced_limits = describe_unenforced_limits(context.cluster.managers[0])
         context.monitor.start()
         if probe_restarts_last:
-            context.monitor.restart_probe_tasks()
-        deployment = Deployment(
-            context, canaries=canaries, supplied_images=supplied_images, has_lab_history=not has_own_history
-        )
+            context.monitor.restart_probe_tasks(lambda: probe.is_created)
+        deployment = Deployment(context, supplied_images=supplied_images, has_lab_history=not has_own_history)
         is_state_at_stake = disaster is None or traits_of(disaster).state is not StateImpact.UNTOUCHED
         ageing = ageing_raft_log(context.cluster, drops_first_segment=is_state_at_stake)
         observer = create_observer(deployment, since=0)
@@ -221,33 +219,3 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
         context.step_runner.remarks += notes
         deployment.wait_for_probes()
     return deployment
-
-
-def _create_probe_service(context: DrillContext, *, swarm_restarts_tasks: bool) -> CanaryObjects | None:
-    """Create the service that tests discovery on every node. Return the canaries that it mounts: a secret and a config
-    with known content. A procedure that recreates objects gets none.
-    """
-    manager = context.cluster.managers[0]
-    canaries = CanaryObjects() if context.requires_same_ids else None
-    if canaries:
-        canaries.create(manager)
-    create_network(manager.engine, context.probe_service.network)
-    start_probe_service(context, manager, swarm_restarts_tasks=swarm_restarts_tasks)
-    return canaries
-
-
-def start_probe_service(context: DrillContext, manager: Machine, *, swarm_restarts_tasks: bool) -> None:
-    """Create the probe service, whose network and canaries exist. Raises EngineRefused."""
-    service = context.probe_service
-    mounted = [CANARY] if context.requires_same_ids else []
-    services.create(
-        manager,
-        service.name,
-        is_global=True,
-        networks=[service.network],
-        secrets=mounted,
-        configs=mounted,
-        restarted=swarm_restarts_tasks,
-        labels={DRILL_LABEL: "probe"},
-        image=STAND_IN_IMAGE if replaces_built_in(context.request.stacks, context.cluster.lab) else "nginx",
-    )

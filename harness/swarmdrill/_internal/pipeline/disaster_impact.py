@@ -24,17 +24,21 @@ def assess_state_impact(deployment: Deployment, disaster: DisasterName | None, b
         return StateImpact.DAMAGED
     if known_impact := traits_of(disaster).state:
         return known_impact
+    context = deployment.context
     # A custom disaster: observe once, changing nothing. Skip the data, because the tracker knows of any damage.
     observer = create_observer(deployment, since=0)
-    observer = replace(observer, read_only=True, recreate_probe_service=False, read_data=lambda _: DataState())
+    observer = replace(observer, read_only=True, read_data=lambda _: DataState())
     observation = observer.add_details(observer.observe_basics())
     baseline = replace(baseline, stable_seconds=0)  # do not require that tasks have run for a while
     state_checks = checks.check_engines, checks.check_nodes, checks.check_objects
     if not observation.leader or checks.assess(baseline, observation, state_checks).failures:
         return StateImpact.DAMAGED
-    workload_checks = checks.check_services, checks.check_probes, check_registry, checks.check_traffic
-    workload_failures = checks.assess(baseline, observation, workload_checks).failures
-    if not workload_failures and not deployment.context.data_tracker.is_damaged:
+    workload_checks = checks.check_services, checks.check_probes, check_registry
+    is_harmed = context.data_tracker.is_damaged or checks.assess(baseline, observation, workload_checks).failures
+    if not is_harmed:  # only the network is left, and its test needs the probe service
+        context.probe_deployment.create(context.cluster.machine(observation.leader))
+        is_harmed = checks.assess(baseline, observer.add_details(observation), (checks.check_traffic,)).failures
+    if not is_harmed:
         text = message(
             "The disaster {name} changed nothing that the drill checks, so any restore would pass. "
             "Check its steps, and add a query that reads what it destroys.",

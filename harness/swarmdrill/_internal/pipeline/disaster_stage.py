@@ -9,6 +9,7 @@ from swarmdrill._internal.request.drill_file import Disaster, DisasterName
 
 def run_disaster(context: DrillContext, disaster: DisasterName, state: ClusterState) -> None:
     """Cause the disaster in a swarm that has the objects in `state`. Raises LabBroken or UsageProblem."""
+    context.probe_deployment.remove(context.cluster)  # while it can: the restore may revive the state that is left
     registry = servers.registry_of(context.spec, context.roles.client)
     stack_names = tuple(context.request.stacks)
     victim = context.spec.victims.get(disaster, "")

@@ -6,7 +6,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.judge.attribution import timeout_finding
-from swarmdrill._internal.judge.observation import Service
+from swarmdrill._internal.judge.observation import PROBE_SERVICE, Service
 from swarmdrill._internal.judge.services import fails_to_start, never_ran, task_error
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.request.accept_rules import with_stack_prefixes
@@ -43,7 +43,7 @@ def _require_any_service(deployment: Deployment) -> None:
     context = deployment.context
     errors = []
     for name, service in sorted((deployment.baseline.services or {}).items()):
-        if name == context.probe_service.name:
+        if name == PROBE_SERVICE:
             continue
         if never_ran(service):
             errors.append(message("{name}: {why}", name=name, why=_describe_error(service)))

@@ -30,6 +30,8 @@ from swarmdrill._internal.lab.swarm.replies import is_leaderless_error
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILITY_POLL_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
+from swarmdrill._internal.pipeline.monitoring.probe_restarts import JoinWait
+from swarmdrill._internal.pipeline.monitoring.probe_service import ProbeDeployment
 from swarmdrill._internal.request.stacks.undone_substitutions import require_substitutions_kept
 
 # A network path that still fails after this long is recorded as not working in the baseline.
@@ -50,15 +52,39 @@ class WaitOptions(TypedDict, total=False):
 
 @dataclass
 class _DrillObserver(Observer):
-    """Also shortens the health check intervals that keep tasks from counting as running."""
+    """Also creates the probe service, and shortens the health check intervals that keep tasks from counting."""
 
     shortener: IntervalShortener = field(default_factory=IntervalShortener)
+    probe_deployment: ProbeDeployment = field(default_factory=ProbeDeployment)
+    _join_wait: JoinWait = field(default_factory=JoinWait)
 
     def observe_basics(self) -> Observation:
         observation = super().observe_basics()
         if any(len(each.running) < each.wanted for each in (observation.services or {}).values()):
             self.shortener.poll(self.cluster)
+        if observation.services is not None and not self.read_only:
+            if PROBE_SERVICE in observation.services:
+                self.probe_deployment.is_created = True  # perhaps by a request that timed out
+            elif self._have_tasks_joined(observation):
+                leader = self.cluster.machine(observation.leader)
+                self._read_section("discovery", partial(self.probe_deployment.create, leader))
         return observation
+
+    def _have_tasks_joined(self, observation: Observation) -> bool:
+        """Whether the probe service can no longer delay the user's tasks on their way into their networks."""
+        are_connected = all(member.state != "unknown" for member in observation.members or ())
+        services = (observation.services or {}).values()
+        have_started = all(len(service.running) >= service.wanted or service.completed for service in services)
+        if len(self.cluster.machines) == 1 or (are_connected and have_started):
+            return True
+        return self._join_wait.poll(self.cluster, lambda: self._tasks, are_connected=are_connected)
+
+    def add_details(self, basics: Observation) -> Observation:
+        if basics.leader and self.tests_network:
+            eligible = self.cluster.of_machines([*map(self.cluster.machine, basics.eligible_machines)])
+            if self.probe_deployment.wait_if_starting(eligible):
+                basics = self.observe_basics()
+        return super().add_details(basics)
 
 
 def create_observer(deployment: Deployment, since: float) -> Observer:
@@ -70,8 +96,8 @@ def create_observer(deployment: Deployment, since: float) -> Observer:
         context.cluster,
         since,
         context.task_reader,
-        context.probe_service,
-        recreate_probe_service=not context.requires_same_ids,
+        context.probe_deployment.service,
+        probe_deployment=context.probe_deployment,
         ignored_fields=context.ignored_fields,
         read_probes=deployment.read_probes,
         read_registry=partial(registry.read_image_ids, images) if registry and images else None,

@@ -27,7 +27,6 @@ from swarmdrill._internal.pipeline import backup_checks
 from swarmdrill._internal.pipeline.context import Deployment, Journal
 from swarmdrill._internal.pipeline.disaster_impact import assess_state_impact, find_state_source
 from swarmdrill._internal.pipeline.monitoring import probes
-from swarmdrill._internal.pipeline.monitoring.canary import CanaryObjects
 from swarmdrill._internal.pipeline.recovery import check_recovery
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.pipeline.restore_checks import RestoreChecks
@@ -50,7 +49,6 @@ class RestorePoint:
     node_ids: Mapping[str, str]  # by machine name
     newest_log_position: tuple[int, int]  # the Raft log's last term and index before the disaster
     required_responses: Mapping[str, int]  # the number of nodes that must answer each probe
-    canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
     ignored_fields: Sequence[IgnoredField] = ()
 
 
@@ -75,7 +73,6 @@ def read_restore_point(deployment: Deployment) -> RestorePoint:
         node_ids=read_node_ids(context.cluster),
         newest_log_position=leader_log.recency_key,
         required_responses=deployment.required_responses,
-        canaries=deployment.canaries,
         ignored_fields=context.ignored_fields,
     )
 

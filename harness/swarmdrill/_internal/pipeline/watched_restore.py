@@ -20,6 +20,11 @@ class WatchedRestore:
         return self.watch.pauses if self.watch else []
 
     def run_steps(self) -> tuple[StepRun, ...]:
+        runs = self._run_procedure()
+        self.context.probe_deployment.reload_image(self.context.cluster)
+        return runs
+
+    def _run_procedure(self) -> tuple[StepRun, ...]:
         context, runner = self.context, self.context.step_runner
         if not self.watch:
             return context.procedure.restore(context.roles)
@@ -35,6 +40,7 @@ class WatchedRestore:
 @contextmanager
 def watched_restore(context: DrillContext, trackers: Sequence[DataTracker]) -> Iterator[WatchedRestore]:
     """Give the `trackers` the readings of one restore. The block includes its checks, since tasks start late."""
+    context.probe_deployment.remove(context.cluster)
     reader = trackers[0].create_restore_reader(context.roles)
     if reader is None:
         yield WatchedRestore(context)

@@ -90,6 +90,11 @@ def step_output(_: Simulation, daemon: Daemon, match: re.Match[str], stdin: str)
     return daemon.files.read(match[1]).content.decode()
 
 
+@shell_command(r"date \+%s\.%N")
+def current_time(_: Simulation, daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+    return f"{time.time() + daemon.ahead}\n"
+
+
 @shell_command(r"echo (\w+) > (\S+)")
 def write_word(_: Simulation, daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     daemon.files.write(match[2], File.of(f"{match[1]}\n"))

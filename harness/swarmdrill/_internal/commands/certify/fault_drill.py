@@ -86,6 +86,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     deployment = Deployment(context)
     doubts: list[Message] = []
     context.monitor.requests_per_second = _PROBES_PER_SECOND
+    context.monitor.waits_for_responses = True
     try:
         deployment = deploy_workload(context, disaster=disaster)
         with servers.attribute_errors_to_failed_servers(cluster):

@@ -87,15 +87,13 @@ def run_drill(
     try:
         progress.deployment = deploy_workload(
             context,
-            probe_restarts_last=True,
             loaded_images=loaded_images,
             on_lab_ready=partial(on_lab_ready, context),
             disaster=disaster,
         )
         with servers.attribute_errors_to_failed_servers(cluster):
             require_running_services(progress.deployment)
-            has_leader = _run_both_backups(progress.deployment)
-            if has_leader:
+            if _run_both_backups(progress):
                 _destroy_and_restore(progress, disaster)
                 _run_further_rounds(progress, disaster)
                 _check_next_start(progress)
@@ -121,7 +119,6 @@ def run_restore_again(caused: CausedDisaster) -> DrillOutcome:
     progress = _Progress(caused.deployment, caused.measurements)
     try:
         context.monitor.start()
-        context.monitor.restart_probe_tasks()
         with servers.attribute_errors_to_failed_servers(context.cluster):
             _restore_and_check(progress, caused)
             _check_next_start(progress)
@@ -134,10 +131,14 @@ def run_restore_again(caused: CausedDisaster) -> DrillOutcome:
     return build_outcome(caused.deployment, caused.disaster, progress.measurements, caused.engine_activity, seconds)
 
 
-def _run_both_backups(deployment: Deployment) -> bool:
-    """Run the backup twice, and return whether the swarm still has a leader. Without one, there is no second run."""
+def _run_both_backups(progress: _Progress) -> bool:
+    """Run the backup twice. Return False if the drill ends here: the first run has failed, or there is no leader."""
+    deployment = progress.deployment
     first = run_backup(deployment, 1, download=False, state_before=deployment.baseline.state)
     if not first.has_leader:
+        return False
+    if first.has_failed_step:
+        progress.engine_activity = backup_checks.read_engine_activity(deployment.context.cluster)
         return False
     _add_snapshot_if_healthy(deployment)
     second = run_backup(deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after)

@@ -182,6 +182,7 @@ def _create_context(
     context.monitor.interval_factor = load.rate_divisor(results.speed.pace, is_emulated=cluster.lab.plan().pace > 1)
     # Do not scale the timeout with the lab's pace, or a stalled request would not count as an outage.
     context.monitor.timeout_seconds = REQUEST_TIMEOUT_SECONDS
+    context.monitor.waits_for_responses = False  # real users don't wait for each other
     return context
 
 

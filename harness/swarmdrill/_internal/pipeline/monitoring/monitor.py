@@ -143,10 +143,7 @@ class Monitor:
     # For each probe with `status: baseline`, the HTTP statuses that it returned before the first backup.
     baseline_statuses: dict[Probe, list[int]] = field(default_factory=dict)
     timeout_seconds: float = REQUEST_TIMEOUT_SECONDS  # for a network probe
-    # Separate from `_write_lock`, so that a hanging mark delays no restart of the probe service.
-    _restart_lock: threading.Lock = field(default_factory=threading.Lock)
-    # Set while the probe service is removed. It is called with a manager until it has succeeded.
-    recreate_probe: Callable[[Machine], None] | None = field(default=None, init=False)
+    waits_for_responses: bool = field(default=False, kw_only=True)  # or else network probes keep a fixed rate
     _nodes: Sequence[Row] = ()  # as `_write_manager` last listed them
     _lacks_quorum: bool = False  # the leader has lost it, but has not stepped down yet, which takes up to 20 s
     _settled_leader: SettledLeader = field(default_factory=SettledLeader, init=False)
@@ -166,32 +163,22 @@ class Monitor:
     def watch_tasks(self) -> None:
         self._start_thread(message("in the background: list the running tasks"), self._poll_tasks)
 
-    def restart_probe_tasks(self) -> None:
+    def restart_probe_tasks(self, has_service: Callable[[], bool]) -> None:
         """From now on, restart the tasks of the probe service (swarmdrill's own discovery test) in place of Swarm."""
-        self._start_thread(message("in the background: restart the drill's own tasks"), self._run_probe_restarts)
+        title = message("in the background: restart the drill's own tasks")
+        self._start_thread(title, lambda: self._run_probe_restarts(has_service))
 
-    def _run_probe_restarts(self) -> None:
+    def _run_probe_restarts(self, has_service: Callable[[], bool]) -> None:
         restarter = ProbeRestarter()
         while not self._stop_event.wait(TASK_POLL_SECONDS * self.interval_factor):
             manager = self._write_manager
-            # Skip this round during `pause_writes`.
-            if manager and not self._lacks_quorum and self._restart_lock.acquire(blocking=False):
-                try:
-                    with suppress(LabBroken, DaemonError):
-                        # It may have stepped down just now; see `leader_search`.
-                        if self._settled_leader.matches(manager) or manager.engine.may_lead():
-                            if self.recreate_probe:
-                                self.recreate_probe(manager)
-                                self.recreate_probe, restarter = None, ProbeRestarter()
-                            else:
-                                restarter.poll(self.cluster, manager)
-                finally:
-                    self._restart_lock.release()
-
-    @contextmanager
-    def pause_probe_restarts(self) -> Iterator[None]:
-        with self._restart_lock:
-            yield
+            if not has_service():
+                restarter = ProbeRestarter()
+            elif manager and not self._lacks_quorum:
+                with suppress(LabBroken, DaemonError):
+                    # It may have stepped down just now; see `leader_search`.
+                    if self._settled_leader.matches(manager) or manager.engine.may_lead():
+                        restarter.poll(self.cluster, manager)
 
     def _poll_tasks(self) -> None:
         while not self._stop_event.wait(self.cluster.clock.seconds(TASK_POLL_SECONDS)):
@@ -225,8 +212,8 @@ class Monitor:
 
     @contextmanager
     def pause_writes(self) -> Iterator[None]:
-        """Pause marks and restarts of the probe service within the block, after waiting for any in progress."""
-        with self._write_lock, self._restart_lock:
+        """Pause marks within the block, after waiting for any in progress."""
+        with self._write_lock:
             yield
 
     def start_network_probes(self) -> None:
@@ -245,7 +232,12 @@ class Monitor:
         self._network_samples = {name: [] for name in series_names}
         if checks:
             self._network_probes_started_at = time.time()
-            request = {"interval": self.request_interval_seconds, "timeout": self.timeout_seconds, "pages": checks}
+            request = {
+                "interval": self.request_interval_seconds,
+                "timeout": self.timeout_seconds,
+                "one_at_a_time": self.waits_for_responses,
+                "pages": checks,
+            }
             start_watcher(self.client, "ask-pages", json.dumps(request))
 
     @property

@@ -1,4 +1,4 @@
-"""Restart the tasks of the probe service, swarmdrill's own, only after the user's tasks have joined their networks.
+"""Start the tasks of the probe service, swarmdrill's own, only after the user's tasks have joined their networks.
 
 An engine that joins an overlay network asks its peers for that network's tables. If it exchanges two networks' tables
 with one peer at once, it can miss a reply, and the task that needs that network starts 30 s late ("Bulk sync to node
@@ -7,8 +7,9 @@ not postpone the join. So a probe service that Swarm restarted would lengthen th
 """
 
 import time
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from functools import partial
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.observation import PROBE_SERVICE
@@ -29,11 +30,30 @@ _WHY = message("restart the tasks of {name}", name=PROBE_SERVICE)
 
 
 @dataclass
+class JoinWait:
+    """Delays a start of the probe service's tasks while the user's tasks join their networks."""
+
+    _started_at: float | None = None  # monotonic
+    _was_quiet_at_last_poll: bool = False  # quiet: all nodes are connected, and no task is joining a network
+
+    def poll(self, cluster: Cluster, list_tasks: Callable[[], Iterable[Document]], *, are_connected: bool) -> bool:
+        """Start or continue the wait. Return True once two polls in a row were quiet, or its time is up."""
+        if self._started_at is None:
+            self._started_at = time.monotonic()
+        if time.monotonic() - self._started_at >= cluster.clock.seconds(MAX_JOIN_WAIT_SECONDS):
+            return True
+        is_quiet = are_connected and not any(map(_is_joining, list_tasks()))
+        # One poll is not enough: a node is listed as ready shortly before it reports the tasks that it has lost.
+        is_second_quiet_poll = self._was_quiet_at_last_poll and is_quiet
+        self._was_quiet_at_last_poll = is_quiet
+        return is_second_quiet_poll
+
+
+@dataclass
 class ProbeRestarter:
     """Restarts the tasks of the global probe service, whose restart condition is `none`. Times are monotonic."""
 
-    _join_wait_started_at: float | None = None  # join wait: the delay of a restart while user tasks join networks
-    _was_quiet_at_last_poll: bool = False  # quiet: all nodes are connected, and no task is joining a network
+    _join_wait: JoinWait = field(default_factory=JoinWait)
     _is_rolling_back: bool = False  # tasks are replaced by a service rollback; see `_replace_ended_tasks`
     _next_restart_at: float = 0.0
     _backoff_seconds: float = FIRST_PAUSE_SECONDS
@@ -50,7 +70,7 @@ class ProbeRestarter:
         ready_nodes = {each["ID"] for each in nodes if each["Status"] == "Ready" and each["Availability"] == "Active"}
         nodes_without_task = ready_nodes - nodes_with_task
         if not nodes_without_task:  # nothing to restart, so wind up any earlier restart
-            self._reset_join_wait()
+            self._join_wait = JoinWait()
             if self._is_rolling_back:
                 _update_without_change(manager)  # ends the rollback, during which Swarm would restart tasks itself
                 self._is_rolling_back = False
@@ -58,29 +78,15 @@ class ProbeRestarter:
                 self._backoff_seconds = FIRST_PAUSE_SECONDS
             return
         is_backoff_over = time.monotonic() >= self._next_restart_at
-        if is_backoff_over and self._poll_join_wait(cluster, manager, nodes):
+        # A node is unknown from an election until it reconnects, and only then are its tasks replaced.
+        are_connected = all(node["Status"] != "Unknown" for node in nodes)
+        list_tasks = partial(_list_tasks, manager, NO_FILTERS)
+        if is_backoff_over and self._join_wait.poll(cluster, list_tasks, are_connected=are_connected):
             self._is_rolling_back = True
             _replace_ended_tasks(manager)
-            self._reset_join_wait()
+            self._join_wait = JoinWait()
             self._next_restart_at = time.monotonic() + cluster.clock.seconds(self._backoff_seconds)
             self._backoff_seconds = min(2 * self._backoff_seconds, LONGEST_PAUSE_SECONDS)
-
-    def _reset_join_wait(self) -> None:
-        self._join_wait_started_at, self._was_quiet_at_last_poll = None, False
-
-    def _poll_join_wait(self, cluster: Cluster, manager: Machine, nodes: Sequence[Row]) -> bool:
-        """Start or continue the join wait. Return True once two polls in a row were quiet, or its time is up."""
-        if self._join_wait_started_at is None:
-            self._join_wait_started_at = time.monotonic()
-        if time.monotonic() - self._join_wait_started_at >= cluster.clock.seconds(MAX_JOIN_WAIT_SECONDS):
-            return True
-        # A node is unknown from an election until it reconnects, and only then are its tasks replaced.
-        are_connected = all(each["Status"] != "Unknown" for each in nodes)
-        is_quiet = are_connected and not any(map(_is_joining, _list_tasks(manager, NO_FILTERS)))
-        # One poll is not enough: a node is listed as ready shortly before it reports the tasks that it has lost.
-        is_second_quiet_poll = self._was_quiet_at_last_poll and is_quiet
-        self._was_quiet_at_last_poll = is_quiet
-        return is_second_quiet_poll
 
 
 def _replace_ended_tasks(manager: Machine) -> None:

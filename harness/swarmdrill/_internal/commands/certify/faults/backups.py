@@ -235,7 +235,12 @@ class BackupRunner:
     def _run_under_fault(self, fault: Fault, inject: Injector) -> tuple[Injection, BackupObservation]:
         started_at = time.time()
         save_hold = self._context.data_tracker.databases.holding_saves(self._context.cluster)
-        with save_hold, trace.phase("backup under the fault {fault}", fault=fault.value), inject() as injection:
+        with (
+            self._context.probe_deployment.removed(self._context.cluster),
+            save_hold,
+            trace.phase("backup under the fault {fault}", fault=fault.value),
+            inject() as injection,
+        ):
             if injection.effect:
                 trace.observe(message("the fault"), injection.effect)
             steps = self._run_steps(injection.node_down)
@@ -255,7 +260,8 @@ class BackupRunner:
         databases = self._context.data_tracker.databases
         database_watch = databases.watching_files(self._context.cluster, follows_fault=follows_fault)
         save_hold = databases.holding_saves(self._context.cluster)
-        with database_watch, save_hold, trace.phase("backup without a fault"), watcher as activity:
+        without_probe = self._context.probe_deployment.removed(self._context.cluster)
+        with without_probe, database_watch, save_hold, trace.phase("backup without a fault"), watcher as activity:
             steps = self._run_steps()
         backup = self._observe_backup(steps, started_at)
         if not assess_backup(backup).problems:

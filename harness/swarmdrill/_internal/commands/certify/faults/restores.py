@@ -193,6 +193,7 @@ class RestoreRunner:
         """
         context = self._context
         live.data.databases.stop_writers(context.cluster)
+        context.probe_deployment.remove(context.cluster)
         damaged_tracker = live.data.fork()  # an independent copy
         earlier_renames = context.roles.predecessors  # each replacement machine's former name and address
         backup_leaders = context.roles.machines_for(backup_leader)  # its replacement, after `new-machines`

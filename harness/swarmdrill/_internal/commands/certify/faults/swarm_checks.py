@@ -40,7 +40,7 @@ def create_quick_observer(deployment: Deployment, since: float) -> Observer:
 
 def check_running(deployment: Deployment, since: float) -> Checkpoint:
     """Wait until the nodes and services run as they did in the baseline, each service with its data."""
-    observer = replace(create_quick_observer(deployment, since), recreate_probe_service=False)
+    observer = create_quick_observer(deployment, since)
     baseline = build_backup_baseline(deployment)
     return wait_until_healthy(deployment.context, message("backup"), observer, baseline, _RUNNING_CHECKS)
 

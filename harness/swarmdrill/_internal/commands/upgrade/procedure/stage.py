@@ -20,7 +20,6 @@ from swarmdrill._internal.commands.upgrade.procedure.driver import Driver, Turn
 from swarmdrill._internal.commands.upgrade.procedure.failed_steps import blame_failed_step
 from swarmdrill._internal.commands.upgrade.procedure.missing_packages import unless_package_was_missing
 from swarmdrill._internal.commands.upgrade.procedure.nodes import left_to_procedure
-from swarmdrill._internal.commands.upgrade.procedure.probe_service import wait_for_probe_service, without_probe_service
 from swarmdrill._internal.commands.upgrade.procedure.quorum import EngineTimeline, ManagementHistory
 from swarmdrill._internal.commands.upgrade.task_moves import TaskMoves
 from swarmdrill._internal.commands.upgrade.watch import Sighting, SwarmWatch
@@ -55,7 +54,7 @@ class ProcedureStage:
         timeline = EngineTimeline()
         driver = Driver(self.installer, self.watch, timeline, notes.commands, self._describe_left_data)
         self.watch.on_sighting = self._note_left_data
-        with without_probe_service(context), left_to_procedure(self.installer):
+        with context.probe_deployment.removed(context.cluster), left_to_procedure(self.installer):
             run_steps = driver.roll_back if self.is_rollback else driver.run
             run_steps(self.results.plan)
         notes.step_starts += [turn.began for turn in driver.turns]
@@ -144,7 +143,6 @@ class ProcedureStage:
         if problem:
             trace.fail_step(problem)
             return replace(self._measure(turn, until=time.time()), problem=problem)
-        wait_for_probe_service(context)
         context.traffic.cover_new_machines(context.roles)
         times = RecoveryTimes(turn.began)
         failures = comparison.check_workload(self.deployment, turn.title, turn.ended, times=times)

@@ -2,7 +2,6 @@
 
 import time
 from dataclasses import dataclass, replace
-from datetime import datetime
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import UsageProblem
@@ -16,12 +15,9 @@ from swarmdrill._internal.commands.verify.drill.real_checks import without_test_
 from swarmdrill._internal.commands.verify.drill.request import RealBackupRequest
 from swarmdrill._internal.commands.verify.drill.start import choose_disaster
 from swarmdrill._internal.execution import servers
-from swarmdrill._internal.execution.roles import MachineRoles, wait_for_leader
-from swarmdrill._internal.judge.observation import PROBE_SERVICE
-from swarmdrill._internal.lab.swarm.api.lists import SERVICES
+from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
 from swarmdrill._internal.pipeline.deploy import deploy_workload
 from swarmdrill._internal.pipeline.disaster_stage import run_disaster
@@ -64,16 +60,17 @@ def deploy_and_empty(request: RealBackupRequest, cluster: Cluster, client: Machi
     as_host = drill.spec.lab.publish_as_host
     drill_request = DrillRequest(drill, request.stacks, as_host, environment=request.environment)
     context = DrillContext.create(drill_request, cluster, client)
+    deployed_at = 0.0
+
+    def note_time() -> None:
+        nonlocal deployed_at
+        deployed_at = float(cluster.managers[0].shell.quietly("date +%s.%N"))  # the clock that dates the nodes' files
+
     try:
-        deployment = deploy_workload(context, has_own_history=True)
+        deployment = deploy_workload(context, on_prepared=note_time, has_own_history=True)
     finally:
         context.monitor.stop()
-    leader = wait_for_leader(cluster)
-    # The lab creates its own service after `prepare`, and before the stacks.
-    listed = leader.engine.listed(SERVICES.full_documents).documents()
-    probe_service = next(service for service in listed if service["Spec"]["Name"] == PROBE_SERVICE)
-    deployed_at = datetime.fromisoformat(probe_service["CreatedAt"]).timestamp()
-    services.remove(leader, PROBE_SERVICE)
+    context.probe_deployment.remove(cluster)
     disaster = choose_disaster(request.drill, len(cluster.managers))
     with servers.attribute_errors_to_failed_servers(cluster):
         fresh = _observe(fresh, request, context)

@@ -73,6 +73,7 @@ class RealBackupObserver(Observer):
             mark_file=roles.cluster.lab.directory / "mark",
             interval_factor=_PROBE_INTERVAL_FACTOR,
             timeout_seconds=_PROBE_TIMEOUT_SECONDS,
+            waits_for_responses=True,
         )
         self._concealer.declare_public(*self._monitor.probe_names.values())
         self._monitor.start_network_probes()
