@@ -1,11 +1,9 @@
 """Run an `exec` probe, the user's test command, in a container of its service on any node."""
 
-import shlex
 from collections.abc import Collection
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.execution.error_lines import quote_output
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -26,7 +24,7 @@ def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str,
             containers = [each for each in list_task_containers(machine) if each.service in services]
             for container in containers:
                 argv = ("exec", container.container_id, "sh", "-c", str(probe.exec))
-                with trace.recording_only(shlex.join(["docker", *map(mask_output, argv)])):
+                with trace.recording_only(f"# {probe.name}"):
                     reply = machine.engine.docker(*argv, why=why)
                 if reply.succeeded and probe.accepts_response(reply.stdout):
                     return "", True

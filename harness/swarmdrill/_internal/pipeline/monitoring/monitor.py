@@ -10,7 +10,6 @@ import json
 import threading
 import time
 from bisect import insort
-from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
@@ -261,13 +260,11 @@ class Monitor:
 
     @cached_property
     def probe_names(self) -> Mapping[Probe, str]:
-        """A unique name for each probe. Namesakes get their expected response, `web (404)`, then a number, `web #2`."""
-        counts = Counter(probe.name for probe in self.probes)
+        """A unique name for each probe: namesakes get a number, as in `web #2`. The private log gets their texts."""
         names: dict[Probe, str] = {}
         for number, probe in enumerate(dict.fromkeys(self.probes), 1):  # identical probes count once
-            expected_response = mask_output(probe.equals or probe.contains or "") or probe.status
-            is_ambiguous = counts[probe.name] > 1
-            name = f"{probe.name} ({expected_response})" if is_ambiguous and expected_response else probe.name
+            name = probe.name
+            trace.log_privately(f"probe: {name}", mask_output(probe.exec or probe.url))
             names[probe] = f"{name} #{number}" if name in names.values() else name
         return names
 

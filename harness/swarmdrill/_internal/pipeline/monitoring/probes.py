@@ -42,7 +42,8 @@ def adapt_probes(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> 
             adapted.append(probe)
         elif probe.http:
             host = "{node}" if "{node}" in probe.url else probe_counts.host_of(probe)  # {node} stands for every node
-            adapted.append(Probe(http=f"http://{host}:{probe_counts.port_of(probe)}/"))
+            url = f"http://{host}:{probe_counts.port_of(probe)}/"
+            adapted.append(Probe(name=url, http=url))
     return list(dict.fromkeys(adapted))  # several probes may have become the same plain request
 
 
