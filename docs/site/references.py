@@ -26,6 +26,7 @@ DISASTERS = tomllib.loads((DOCS / "site" / "disasters.toml").read_text(encoding=
 HEADINGS = {
     "Drill": "Top level",
     "Step": "Step",
+    "DeployStep": "Deploy",
     "UpgradeSection": "Upgrade",
     "NodeStep": "Maintenance",
     "Data": "Data",
@@ -50,7 +51,7 @@ HEADINGS = {
     "Login": "Login",
     "JudgeSection": "Judge",
     "CustomDisaster": "Custom",
-    "TargetedDisaster": "Victim",
+    "BuiltInDisaster": "Disaster",
 }
 # An option or an exit code in `--help`, with its continuation lines.
 _HELP_ENTRY = re.compile(r"^  (?P<name>-[\w-]+|\d ).*\n(?: {3,}.*\n)*", re.MULTILINE)

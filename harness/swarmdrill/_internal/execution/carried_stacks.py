@@ -14,11 +14,12 @@ from swarmdrill._internal.request.stacks.shares import SharePlan
 def rewrite_carried_stacks(
     machines: Sequence[Machine], carried: Sequence[tuple[Path, str]], stacks: Mapping[str, ComposeFile], plan: SharePlan
 ) -> None:
-    """Replace the machines' copies. `carried` pairs each file or directory with its name there. Raises LabBroken."""
+    """Replace the machines' copies. `carried` pairs each path on this host with its name there. Raises LabBroken."""
     for file, text in render_shared_stacks(stacks, plan):
-        for root, name in carried:
-            if file.resolve().is_relative_to(root.resolve()):
-                path = PurePosixPath(PROCEDURE_DIRECTORY, name, file.resolve().relative_to(root.resolve()))
+        original = file.resolve()
+        for source, name in carried:
+            if source.resolve() == original:
+                path = PurePosixPath(PROCEDURE_DIRECTORY, name)
                 for machine in machines:
                     machine.shell.quietly(f"cat > {shlex.quote(str(path))}", text)
 

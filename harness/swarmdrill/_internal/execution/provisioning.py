@@ -24,6 +24,7 @@ from swarmdrill._internal.lab.servers.shares import provide_shares
 from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
+from swarmdrill._internal.request.carried_files import carried_path as carried_path  # noqa: PLC0414
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.drill_file import Drill, LoadedDrill
@@ -69,7 +70,7 @@ def provision(
     """
     spec = drill.spec  # the parsed contents of drill.yaml; the LoadedDrill adds the file's location
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
-        carried = [(drill.resolve_path(each), carried_path(each)) for each in spec.carry]
+        carried = _select_carried(drill, excluded_paths)
         is_first_call = roles.client in machines
         nodes = [each for each in machines if each != roles.client]
         registry = servers.registry_of(spec, roles.client)
@@ -87,8 +88,7 @@ def provision(
         if spec.lab.packages:
             # If the client hosts a registry, it needs the backup tools too.
             prerequisites.install_packages(spec.lab.packages, roles.cluster, machines if registry else nodes)
-        # `client_image_packages` is set if the client's packages are already built into its image.
-        if is_first_call and spec.client.packages and not spec.client_image_packages:
+        if is_first_call and spec.client.packages:
             prerequisites.install_packages(spec.client.packages, roles.cluster, [roles.client])
         servers.provide_servers(spec, roles, machines)
         share_plan = plan_shares(spec, stacks or {})
@@ -119,17 +119,23 @@ def _set_up_machines(
             for watcher in WATCHERS:  # scripts that run in the background on every swarm node
                 start_watcher(machine, watcher)
 
-    send_files(carried_files, steps.PROCEDURE_DIRECTORY, roles.cluster, machines)
+    send_files(carried_files, steps.PROCEDURE_DIRECTORY, roles.cluster, machines, follow_links=False)
     roles.cluster.on_each(set_up, machines)
     write_hosts_files(roles)
     connect_machines(roles)
     _configure_client(roles)
 
 
-def carried_path(entry: str) -> str:
-    """Return a `carry:` entry's path under /opt/procedure. A file outside the project keeps only its base name."""
-    path = PurePosixPath(os.path.normpath(entry))
-    return path.name if path.is_absolute() or ".." in path.parts else str(path)
+def _select_carried(drill: LoadedDrill, excluded_paths: Sequence[str]) -> list[tuple[Path, str]]:
+    """Return each carried path with its name. Data that a service keeps among them is left for the restore."""
+    stores = [
+        path for path in excluded_paths if PurePosixPath(steps.PROCEDURE_DIRECTORY) in PurePosixPath(path).parents
+    ]
+    selected = []
+    for name, carried in drill.carried.items():
+        if not any(map(PurePosixPath(steps.PROCEDURE_DIRECTORY, name).is_relative_to, stores)):
+            selected.append((carried.source, name))
+    return selected
 
 
 def _configure_client(roles: MachineRoles) -> None:

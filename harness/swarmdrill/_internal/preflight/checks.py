@@ -1,9 +1,8 @@
 """Check everything about a drill that can be known without a lab, and collect all problems."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from operator import attrgetter
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import UsageProblem
@@ -23,7 +22,6 @@ from swarmdrill._internal.pipeline.proof_rule import find_acceptance_errors, war
 from swarmdrill._internal.preflight.absent_destinations import find_absent_destinations
 from swarmdrill._internal.preflight.init_scripts import check_init_scripts
 from swarmdrill._internal.preflight.lost_backups import find_lost_backups
-from swarmdrill._internal.preflight.needed_files import find_carried_file
 from swarmdrill._internal.preflight.procedure_checks import (
     Flaw,
     find_excluded_databases,
@@ -36,9 +34,10 @@ from swarmdrill._internal.preflight.share_checks import find_share_errors, find_
 from swarmdrill._internal.preflight.uncovered import find_uncovered
 from swarmdrill._internal.request.accept_rules import find_unknown_fields
 from swarmdrill._internal.request.age_entries import find_age_entry_errors
+from swarmdrill._internal.request.carried_files import carried_path, find_carried_file
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.doubtful_values import find_doubtful_values
-from swarmdrill._internal.request.drill_file import DisasterName, Drill, LoadedDrill, Step
+from swarmdrill._internal.request.drill_file import DisasterName, Drill, LoadedDrill
 from swarmdrill._internal.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.request.file_sizes import require_copyable_size
 from swarmdrill._internal.request.host_names import choose_host_names
@@ -55,24 +54,9 @@ from swarmdrill._internal.request.stacks.images import (
 )
 from swarmdrill._internal.request.stacks.loading import interpolated_externals, interpolated_nodes, load_stack
 from swarmdrill._internal.request.stacks.postgres_mounts import find_refused_mounts
-from swarmdrill._internal.request.stacks.resolved import KeyPath, ResolvedStack
+from swarmdrill._internal.request.stacks.resolved import ResolvedStack
 from swarmdrill._internal.request.stacks.shares import plan_shares
 from swarmdrill._internal.request.stacks.substitutes import LabTraits, adapt
-
-# drill.yaml's lists of steps.
-PHASES = (
-    "provision",
-    "prepare",
-    "backup",
-    "restore",
-    "data.seed",
-    "data.change",
-    "data.traffic",
-    "upgrade.steps",
-    "upgrade.before",
-    "upgrade.after",
-    "upgrade.rollback",
-)
 
 
 @dataclass
@@ -122,7 +106,7 @@ def check_drill(
     provider = registry.selected_provider(settings)
     with result.collect_problems():
         drill.require_files()
-        require_copyable_size(map(drill.resolve_path, spec.carry))
+        require_copyable_size(drill.resolve_path(entry) for entry in spec.carry if carried_path(entry) != ".")
     for entry in spec.all_stacks:  # skip those with a missing file, which `require_files` has reported
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():
@@ -180,7 +164,7 @@ def check_drill(
     result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
     result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)
     result.problems += _find_missing_input_files(drill)
-    result.add_flaws(find_missing_files(drill, _list_steps(spec)), may_refuse=causes_disasters)
+    result.add_flaws(find_missing_files(drill, spec.step_lists), may_refuse=causes_disasters)
     result.problems += servers.find_server_errors(drill, result.stacks)
     shared_stores: set[str] = set()
     if len(result.stacks) == len(spec.all_stacks):  # every stack was loaded
@@ -220,7 +204,7 @@ def check_drill(
     result.problems += file_servers.find_exposed_volumes(spec.lab, result.stacks)
     for name in sorted(spec.lab.nodes.keys() - lab.nodes.keys()):  # configured in drill.yaml, but not in the lab
         result.problems.append(drill.file.error_at(("lab", "nodes", name), _missing_node_error(name)).message)
-    if spec.lab.packages:
+    if spec.lab.packages or spec.client.packages:
         with result.collect_problems():
             packages.require_apt()
     with result.collect_problems():
@@ -233,7 +217,7 @@ def check_drill(
             "{name} labs can still reach this host, and blocked attempts are not listed.", name=provider.name
         )
         result.warnings.append(text)
-    commands = "\n".join(to_code(step.run) for phase in PHASES for step in attrgetter(phase)(spec))
+    commands = "\n".join(to_code(step.run) for steps in spec.step_lists.values() for step in steps)
     result.warnings += find_script_warnings(drill, commands)
     init_scripts = check_init_scripts(drill, shared_stores)
     result.problems += init_scripts.problems
@@ -260,25 +244,18 @@ def _check_services_can_start(
 def find_unknown_step_nodes(drill: LoadedDrill, settings: Settings) -> Iterator[Message]:
     """Yield a problem for each step that names a node which the lab does not have."""
     nodes = placement.lab_nodes(settings.managers, settings.workers, {})
-    for phase in PHASES:
-        for number, step in enumerate(attrgetter(phase)(drill.spec)):
+    for key_path, steps in drill.spec.step_lists.items():
+        for number, step in enumerate(steps):
             name = "worker1" if step.on == On.WORKERS else step.on  # `on: workers` needs at least one worker
             if MACHINE_NAME.fullmatch(name) and name not in nodes:
-                yield drill.file.error_at((*phase.split("."), number, "on"), _missing_node_error(step.on)).message
-
-
-def _list_steps(spec: Drill) -> dict[KeyPath, Sequence[Step]]:
-    steps_by_key: dict[KeyPath, Sequence[Step]] = {tuple(each.split(".")): attrgetter(each)(spec) for each in PHASES}
-    for number, name in enumerate(spec.disaster_names):
-        steps_by_key["disasters", number, "steps"] = spec.custom_disasters.get(name, ())
-    return steps_by_key
+                yield drill.file.error_at((*key_path, number, "on"), _missing_node_error(step.on)).message
 
 
 def _find_missing_input_files(drill: LoadedDrill) -> Iterator[Message]:
     """Yield a problem for each `stdin_file` that the machines will not have."""
-    for key_path, steps in _list_steps(drill.spec).items():
+    for key_path, steps in drill.spec.step_lists.items():
         for number, step in enumerate(steps):
-            if step.stdin_file and not find_carried_file(step.stdin_file, drill.spec.carry, drill.directory):
+            if step.stdin_file and not find_carried_file(step.stdin_file, drill.carried):
                 text = message(
                     "{file} is not a carried file. Add it to `carry`, and give its path below /opt/procedure.",
                     file=step.stdin_file,

@@ -11,9 +11,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from swarmdrill._internal.execution.provisioning import carried_path
-from swarmdrill._internal.execution.steps import PROCEDURE_DIRECTORY
 from swarmdrill._internal.explain.scripts import read_code, to_code
+from swarmdrill._internal.request import carried_files
+from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY, Carried, carried_path
 
 _HERE = "@here@"  # stands for the directory of the script that is being read
 _QUOTED = re.compile(r""""(?:\\.|[^"\\\n])*"|'[^'\n]*'""")
@@ -51,22 +51,24 @@ class _Text:
         return bool(self.file and self.file.suffix in (".yaml", ".yml") and _COMPOSE_FILE.search(self.content))
 
 
-def find_uncarried_files(commands: Iterable[str], carry: Sequence[str], project: Path) -> list[NeededFile]:
-    """Return the files that `carry` lacks, although the commands name them, directly or through other files."""
+def find_uncarried_files(commands: Iterable[str], carried: Carried | Sequence[str], project: Path) -> list[NeededFile]:
+    """Return the files that are not carried, although the commands name them, directly or through other files."""
+    if isinstance(carried, Sequence):
+        carried = carried_files.list_entries(carried, project)
     pending = [_Text(to_code(command)) for command in commands]
     seen, written = set[str](), set[str]()
     needed = []
     for text in pending:  # it grows meanwhile
         written.update(_WRITTEN.findall(re.sub("[\"']", "", text.content)))
         for name, original in _list_named_files(text, project):
-            carried = find_carried_file(name, carry, project)
-            if name in seen or not (carried or os.path.isfile(original)):  # noqa: PTH113 (a word may be too long)
+            carried_file = carried_files.find_carried_file(name, carried)
+            if name in seen or not (carried_file or os.path.isfile(original)):  # noqa: PTH113 (a word may be too long)
                 continue
             seen.add(name)
             entry = os.path.relpath(original, project)
-            if not carried and carried_path(entry) == name:
+            if not carried_file and carried_path(entry) == name:
                 needed.append(NeededFile(entry, text.name))
-            file = carried or original
+            file = carried_file or original
             if file.suffix.lower() != ".sql":  # its rows may name any file
                 pending.append(_Text(read_code(file), name, file))
     deploys = any(_DEPLOYS.search(text.content) for text in pending)
@@ -75,13 +77,7 @@ def find_uncarried_files(commands: Iterable[str], carry: Sequence[str], project:
 
 
 def find_carried_file(name: str, carry: Iterable[str], project: Path) -> Path | None:
-    """Return the file on this host that the machines get as `name`, a path in or below /opt/procedure."""
-    path = Path(os.path.normpath(Path(PROCEDURE_DIRECTORY, name)))
-    for entry in carry:
-        target = Path(PROCEDURE_DIRECTORY, carried_path(entry))
-        if path.is_relative_to(target) and os.path.isfile(file := project / entry / path.relative_to(target)):  # noqa: PTH113
-            return file
-    return None
+    return carried_files.find_carried_file(name, carried_files.list_entries(carry, project))
 
 
 def _list_named_files(text: _Text, project: Path) -> Iterator[tuple[str, Path]]:

@@ -13,7 +13,7 @@ def find_service_step_errors(declared: DeclaredData) -> Iterator[Message]:
     """Yield each error with its line in drill.yaml. `DeclaredData.problems` reports unknown services."""
     drill = declared.drill
     models = {f"{name}_{key}": each for name, stack in declared.stacks.items() for key, each in stack.services.items()}
-    for phase, steps in (("backup", drill.spec.backup), ("restore", drill.spec.restore)):
+    for place, steps in ((("backup",), drill.spec.backup), *drill.spec.restores.items()):
         for number, step in enumerate(steps):
             name = min(declared.resolve_services(step.service or ""), default="")
             if name in declared.stand_in_services:
@@ -28,7 +28,7 @@ def find_service_step_errors(declared: DeclaredData) -> Iterator[Message]:
                 )
             else:
                 continue
-            yield drill.file.error_at((phase, number, "service"), text).message
+            yield drill.file.error_at((*place, number, "service"), text).message
 
 
 def _keeps_running(service: Model) -> bool:

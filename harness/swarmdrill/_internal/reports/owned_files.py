@@ -180,6 +180,11 @@ def stream_run_id(stream: Path) -> str:
     return match[0] if match else ""
 
 
+def has_own_streams(directory: Path) -> bool:
+    """Return whether a run has written its events or its transcript to this directory."""
+    return any(_is_own_stream(path, prefix) for path, prefix in _find_streams(directory))
+
+
 def _find_streams(reports: Path) -> Iterator[tuple[Path, str]]:
     """Yield each file that is named like a stream, with the text that such a stream starts with."""
     for path in sorted(reports.iterdir()) if reports.is_dir() else ():

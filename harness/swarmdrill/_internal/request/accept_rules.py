@@ -52,7 +52,7 @@ def _list_field_entries(drill: Drill) -> dict[int, str]:
 
 def accepted_losses(drill: Drill) -> set[str]:
     """Return the entries that name a loss, in every spelling that a finding may have."""
-    stacks = [stack.name for stack in drill.all_stacks]
+    stacks = drill.stack_names
     accepted: set[str] = set()
     for entry in filter(is_loss_entry, drill.judge.accept):
         finding, _, subject = entry.strip().partition(" ")
@@ -88,7 +88,7 @@ def find_accept_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
     services = {service for stack in stacks.values() for service in stack.services}
     services |= {f"{stack_name}_{service}" for stack_name, stack in stacks.items() for service in stack.services}
     # Setup steps, or a stack that could not be read, may add services that are unknown here.
-    knows_all_services = not drill.spec.has_setup_steps and len(stacks) == len(drill.spec.all_stacks)
+    knows_all_services = not drill.spec.has_setup_steps and len(stacks) == len(drill.spec.stack_names)
     for number, name in enumerate(drill.spec.judge.allow_failing):
         if knows_all_services and name not in services:
             text = message("There is no service {name}. Choose from {names:,}.", name=name, names=sorted(services))

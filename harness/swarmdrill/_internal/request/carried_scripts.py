@@ -1,4 +1,4 @@
-"""List the files under `carry`, which are copied to the lab's machines."""
+"""List the files that are copied to the lab's machines."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -7,8 +7,7 @@ from swarmdrill._internal.request.drill_file import LoadedDrill
 
 
 def list_carried_files(drill: LoadedDrill) -> Iterator[Path]:
-    """Yield each file under `carry`."""
-    for path in map(drill.resolve_path, drill.spec.carry):
-        for file in sorted(path.rglob("*")) if path.is_dir() else [path]:
-            if file.is_file():
-                yield file
+    """Yield each carried file whose content the machines get."""
+    for carried in drill.carried.values():
+        if not carried.stays_link and carried.path.is_file():
+            yield carried.path

@@ -151,7 +151,7 @@ class DeclaredData:
         names = set[str]()
         for entry in (interpolate(each, self._variables) for each in entries):
             is_bind_path = entry.startswith(("/", "."))
-            name = str(binds.entry_to_path(entry, self.drill.directory)) if is_bind_path else entry
+            name = str(binds.entry_to_path(entry, self.drill.mount_directory)) if is_bind_path else entry
             names |= {name} if name in self._mounts_by_name else self._names_by_alias.get(name, set())
             service, _, path = entry.partition(":/")
             if path:  # the form SERVICE:/path
@@ -193,7 +193,7 @@ class DeclaredData:
         def resolve(entries: Iterable[str | None]) -> set[str]:
             return {name for entry in entries if entry for name in self.resolve_services(entry)}
 
-        return resolve(each.service for each in (*drill.backup, *drill.restore)) - resolve(application)
+        return resolve(each.service for each in (*drill.backup, *drill.all_restore_steps)) - resolve(application)
 
     def stores_for_query(self, query: Query) -> set[str]:
         """Return the stores that a query's `volume` names. Empty if it is unset: only a running lab can tell then."""
@@ -322,8 +322,8 @@ class DeclaredData:
         services: dict[KeyPath, str | None] = {}
         for key in ("seed", "change", "traffic", "queries", "databases"):
             services |= {("data", key, number): each.service for number, each in enumerate(getattr(self.data, key))}
-        for key in ("backup", "restore"):
-            services |= {(key, number): each.service for number, each in enumerate(getattr(drill, key))}
+        for place, steps in (*drill.restores.items(), (("backup",), drill.backup)):
+            services |= {(*place, number): step.service for number, step in enumerate(steps)}
         for name, steps in drill.custom_disasters.items():
             position = drill.disaster_names.index(CustomName(name))
             services |= {("disasters", position, "steps", number): each.service for number, each in enumerate(steps)}

@@ -7,11 +7,11 @@ A drill deploys the stacks, takes two backups, causes a disaster, and runs the r
 import re
 import shlex
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from enum import StrEnum
-from functools import reduce
+from functools import cached_property, reduce
 from ipaddress import IPv4Address, IPv4Network
-from operator import getitem
+from operator import attrgetter, getitem
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
 from urllib.parse import urlsplit
@@ -34,10 +34,11 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.redaction import mask_output, mask_passwords
 from swarmdrill._internal.lab.machines.isolation import Destination
-from swarmdrill._internal.request import fields
+from swarmdrill._internal.request import carried_files, fields
 from swarmdrill._internal.request.accept_entries import validate_accept_entry
 from swarmdrill._internal.request.backup_patterns import BackupPatterns
 from swarmdrill._internal.request.databases import ListedDatabase
+from swarmdrill._internal.request.deployment import ObservedDeployment
 from swarmdrill._internal.request.disaster_names import describe_unknown_disaster, find_closest
 from swarmdrill._internal.request.entry_labels import LabelledEntry, label_entries
 from swarmdrill._internal.request.env_file import read_env_file
@@ -115,6 +116,11 @@ class CustomName(str):
 DisasterName = Disaster | CustomName
 # The `prepare` step that `init` writes. It creates nothing in the swarm, so the stacks can be checked without a lab.
 CREATE_REPOSITORY = "swarm-backup/backup.sh --init"
+# The keys of the lists of steps, except those of restores and disasters.
+_STEP_KEYS = (
+    *("provision", "prepare", "deploy", "backup", "data.seed", "data.change", "data.traffic"),
+    *("upgrade.steps", "upgrade.before", "upgrade.after", "upgrade.rollback"),
+)
 _CUSTOM_NAME = "[a-z0-9][a-z0-9-]{0,39}"
 
 
@@ -269,8 +275,8 @@ class LabSection(_Section):
 class ClientSection(_Section):
     """The machine outside the swarm from which it is managed."""
 
-    packages: list[str] = []
-    """Extra Debian packages, such as `ansible-core`."""
+    packages: list[_Package] = []
+    """Debian packages to install on it, such as `make` or `ansible-core`."""
 
 
 class StackFile(_Section):
@@ -338,6 +344,15 @@ class Step(_Section, LabelledEntry):
         if self.stdin and self.stdin_file:
             raise ValueError("set stdin or stdin_file, not both")
         return self
+
+
+class DeployStep(Step):
+    """A step of the user's own deployment."""
+
+    on: fields.Where = "manager1"
+    """As for a [step](docs/drill-yaml.md#step). Write `client` for a script that reaches the nodes over ssh."""
+    timeout: fields.Seconds = 600.0
+    """Time limit, at most one day."""
 
 
 class NodeStep(Step):
@@ -570,6 +585,7 @@ class OneStepDisaster(DataStep):
     """A disaster that one step causes."""
 
     name: Annotated[str, AfterValidator(_validate_custom_name)] = "custom"
+    restore: list[Step] = []
 
     @property
     def steps(self) -> list[DataStep]:
@@ -583,39 +599,45 @@ class CustomDisaster(_Section):
     """The disaster's name, for `--disaster` and reports."""
     steps: list[DataStep] = Field(min_length=1)
     """Steps like those of [`seed`](docs/drill-yaml.md#seed). For one step, write its keys directly beside `name`."""
+    restore: list[Step] = []
+    """The restore after this disaster, instead of the drill's."""
 
 
-class TargetedDisaster(_Section):
-    """A built-in disaster that destroys one machine, and that machine."""
+class BuiltInDisaster(_Section):
+    """A built-in disaster with its own restore, or with the machine that it destroys."""
 
-    name: Literal["one-manager-lost", "worker-lost"]
-    """The disaster. A drill can list each one once."""
-    on: str = Field(pattern=f"^{MACHINE_NAME.pattern}$")
-    """The machine that it destroys, as in `{name: one-manager-lost, on: manager1}`."""
+    name: Disaster = Field(strict=False)
+    """The [disaster](docs/drill-yaml.md#disasters). A drill can list each one once."""
+    on: str | None = Field(default=None, pattern=f"^{MACHINE_NAME.pattern}$")
+    """For `one-manager-lost` and `worker-lost`: the machine that it destroys, such as `manager1`."""
+    restore: list[Step] = []
+    """The restore after this disaster, instead of the drill's."""
 
 
-_ListedDisaster = Disaster | TargetedDisaster | OneStepDisaster | CustomDisaster
+_ListedDisaster = Disaster | BuiltInDisaster | OneStepDisaster | CustomDisaster
 _VICTIM_ROLES = {Disaster.ONE_MANAGER_LOST: "manager", Disaster.WORKER_LOST: "worker"}
 
 
-def _parse_targeted_disaster(entry: dict[str, object]) -> TargetedDisaster:
+def _parse_built_in_disaster(entry: dict[str, object]) -> BuiltInDisaster:
     name, victim = Disaster(str(entry["name"])), entry.get("on")
     role = _VICTIM_ROLES.get(name)
+    if "on" not in entry:
+        return BuiltInDisaster.model_validate(entry)
     if role is None:
-        raise ValueError(f"write {name} without braces; only {' and '.join(_VICTIM_ROLES)} can name a machine")
+        raise ValueError(f"remove on from {name}; only {' and '.join(_VICTIM_ROLES)} can name a machine")
     if not (isinstance(victim, str) and MACHINE_NAME.fullmatch(victim) and victim.startswith(role)):
         raise ValueError(f"{name} destroys one {role}; give its name in the lab, as in {{name: {name}, on: {role}1}}")
-    return TargetedDisaster.model_validate(entry)
+    return BuiltInDisaster.model_validate(entry)
 
 
 def _parse_disaster(value: object, _: object) -> _ListedDisaster:
     """Validate only the form that was written, so that an error does not list the other forms."""
-    if isinstance(value, TargetedDisaster | OneStepDisaster | CustomDisaster):
+    if isinstance(value, BuiltInDisaster | OneStepDisaster | CustomDisaster):
         return value
     if isinstance(value, dict) and not {"run", "steps"} & value.keys():
         if value.get("name") in list(Disaster):
-            return _parse_targeted_disaster(value)
-        if meant := find_closest(str(value.get("name")), list(_VICTIM_ROLES)):
+            return _parse_built_in_disaster(value)
+        if meant := find_closest(str(value.get("name")), list(Disaster)):
             raise ValueError(f"run is missing; or did you mean the built-in disaster {meant}?")
     if isinstance(value, dict) and "steps" in value and ("run" in value or not value["steps"]):
         raise ValueError("set either run, or steps with at least one step")
@@ -629,7 +651,7 @@ def _parse_disaster(value: object, _: object) -> _ListedDisaster:
 def _name_of(disaster: _ListedDisaster) -> DisasterName:
     if isinstance(disaster, Disaster):
         return disaster
-    return Disaster(disaster.name) if isinstance(disaster, TargetedDisaster) else CustomName(disaster.name)
+    return disaster.name if isinstance(disaster, BuiltInDisaster) else CustomName(disaster.name)
 
 
 class Data(_Section):
@@ -723,7 +745,7 @@ class Drill(_Section):
         json_schema_extra={
             "patternProperties": {"^x-": {}},
             "oneOf": [
-                {"required": ["backup", "restore"]},
+                {"required": ["backup"], "anyOf": [{"required": ["restore"]}, {"required": ["disasters"]}]},
                 {"required": ["procedure"]},
                 {"required": ["upgrade"], "properties": dict.fromkeys(("backup", "restore", "procedure"), False)},
             ],
@@ -734,8 +756,11 @@ class Drill(_Section):
     """The file's format. Write 2; 1 means the same."""
     name: _Name = "a procedure"
     """Identifies the drill in certificates."""
+    deploy: list[DeployStep] = []
+    """[Your own deploy command](docs/deploy.md), from which the lab learns the stacks, their data and their ports. Set
+    this, `stack` or `stacks`."""
     stack: str | None = None
-    """A Compose file, deployed as the stack `app`. Set this or `stacks`."""
+    """A Compose file, which the lab deploys as the stack `app`."""
     stacks: list[StackFile] = []
     """Several named stacks."""
     lab: LabSection = LabSection()
@@ -754,7 +779,8 @@ class Drill(_Section):
     """Registry credentials, for `--registry`. The host pulls with them. In an open lab, the client also logs in after
     `prepare`."""
     carry: list[str] = []  # files and directories, such as scripts, to copy to /opt/procedure on the machines
-    """Files to copy to `/opt/procedure` on every node."""
+    """Files and directories to copy to `/opt/procedure` on every machine. `.` is the drill's directory without what git
+    ignores. With `deploy`, they are added to [the files that git tracks](docs/deploy.md#which-files-the-lab-gets)."""
     variables: _Variables = {}
     """Environment for steps and Compose interpolation."""
     env_file: str | None = Field(default=None, min_length=1)
@@ -779,15 +805,15 @@ class Drill(_Section):
     """Production copies the `keep` paths off their node or share, so the lab [puts them
     back](docs/certify.md#where-the-backup-is-stored) before the restore."""
     restore: list[Step] = []
-    """Your restore. Required without `procedure`, except by `upgrade`."""
+    """Your restore, for each disaster that has none of its own. Required without `procedure`, except by `upgrade`."""
     verify_starts_on: Literal["bare-nodes", "deployed-stacks"] | None = None
     """[Where the restore of a real backup starts](docs/real-backups.md#where-the-restore-starts). Without it, the
     disasters decide. Only `verify --drill` uses it."""
     disasters: list[Annotated[_ListedDisaster, WrapValidator(_parse_disaster)]] = Field(
         [Disaster.STACK_REMOVED], min_length=1
     )
-    """[Built-in disasters](docs/drill-yaml.md#disasters) or [your own](docs/drill-yaml.md#custom). Each runs in its own
-    lab."""
+    """[Built-in disasters](docs/drill-yaml.md#disasters), each a name or a [mapping](docs/drill-yaml.md#disaster), or
+    [your own](docs/drill-yaml.md#custom). Each runs in its own lab."""
     strict: bool = False
     """Return nothing from a lost disk, not even configuration files, as
     [`--strict`](docs/data.md#assumptions-and-strict-mode) does."""
@@ -812,6 +838,7 @@ class Drill(_Section):
 
     _needs_backup: ClassVar = True
     _env_file_variables: Mapping[str, str] = PrivateAttr(default_factory=dict)  # private, so that no dump has them
+    _deployment: ObservedDeployment | None = PrivateAttr(default=None)
 
     @model_validator(mode="before")
     @classmethod
@@ -821,7 +848,7 @@ class Drill(_Section):
             return {key: each for key, each in data.items() if not str(key).startswith("x-")}
         return data
 
-    @field_validator("provision", "prepare")
+    @field_validator("provision", "prepare", "deploy")
     @classmethod
     def _runs_outside_services(cls, steps: list[Step]) -> list[Step]:
         if any(step.service is not None for step in steps):
@@ -832,8 +859,10 @@ class Drill(_Section):
     def _has_stacks(self) -> Drill:
         if self.stack is not None and self.stacks:
             raise ValueError("set stack or stacks, not both")
-        if self.stack is None and not self.stacks:
-            raise ValueError("no stack is named; add stack: compose.yaml")
+        if self.deploy and self.all_stacks:
+            raise ValueError("set deploy or stacks, not both: the lab learns the stacks from what deploy deploys")
+        if not self.deploy and not self.all_stacks:
+            raise ValueError("no stack is named; add stack: compose.yaml, or your deploy command under deploy")
         if twice := [each for each in self.victims if self.disaster_names.count(each) > 1]:
             raise ValueError(f"disasters lists {twice[0]} twice; to lose another machine, use a second drill file")
         names_by_key = {"stacks": [each.name for each in self.stacks], "disasters": [*map(str, self.disaster_names)]}
@@ -848,11 +877,14 @@ class Drill(_Section):
             return self
         if not self.has_backup and self.upgrade.has_procedure:
             raise ValueError("backup is missing; without it, only `swarmdrill upgrade` can use this drill")
-        for name, steps in (("backup", self.backup), ("restore", self.restore)):
+        for name, steps in (("backup", self.backup), ("restore", self.all_restore_steps)):
             if self.procedure is None and not steps:
                 raise ValueError(f"{name} is missing")
             if self.procedure is not None and steps:
                 raise ValueError(f"set procedure or {name}, not both")
+        for disaster in () if self.procedure else self.disaster_names:
+            if not self.restore_after(disaster):
+                raise ValueError(f"{disaster.value} has no restore; give it one, or add restore at the top level")
         return self
 
     @model_validator(mode="after")
@@ -872,6 +904,55 @@ class Drill(_Section):
         drill._env_file_variables = variables
         return drill
 
+    def with_deployment(self, deployment: ObservedDeployment) -> Drill:
+        drill = self.model_copy()
+        drill._deployment = deployment
+        return drill
+
+    @property
+    def deployment(self) -> ObservedDeployment | None:
+        """What the `deploy` steps deploy, once a lab has shown that."""
+        return self._deployment
+
+    @property
+    def has_unknown_stacks(self) -> bool:
+        return bool(self.deploy) and self._deployment is None
+
+    @property
+    def stack_names(self) -> list[str]:
+        """The names of the stacks that the `deploy` steps are known to deploy, and of those that the lab deploys."""
+        deployed = self._deployment.stacks if self._deployment else ()
+        return [*deployed, *(stack.name for stack in self.all_stacks)]
+
+    def restore_after(self, disaster: DisasterName) -> list[Step]:
+        """Return the disaster's own restore, or else the drill's."""
+        for entry in self.disasters:
+            if not isinstance(entry, Disaster) and _name_of(entry) == disaster and entry.restore:
+                return entry.restore
+        return self.restore
+
+    @property
+    def restores(self) -> dict[_KeyPath, list[Step]]:
+        """The drill's restore and those of its disasters, by their places in the file."""
+        restores: dict[_KeyPath, list[Step]] = {("restore",): self.restore}
+        for number, entry in enumerate(self.disasters):
+            if not isinstance(entry, Disaster):
+                restores["disasters", number, "restore"] = entry.restore
+        return restores
+
+    @property
+    def all_restore_steps(self) -> list[Step]:
+        return [step for steps in self.restores.values() for step in steps]
+
+    @property
+    def step_lists(self) -> dict[_KeyPath, Sequence[Step]]:
+        """Every list of steps, by its place in the file."""
+        lists: dict[_KeyPath, Sequence[Step]] = {tuple(key.split(".")): attrgetter(key)(self) for key in _STEP_KEYS}
+        lists.update(self.restores)
+        for number, name in enumerate(self.disaster_names):
+            lists["disasters", number, "steps"] = self.custom_disasters.get(name, ())
+        return lists
+
     @property
     def env_file_variables(self) -> Mapping[str, str]:
         """The content of `env_file`."""
@@ -884,7 +965,7 @@ class Drill(_Section):
 
     @property
     def has_backup(self) -> bool:
-        return bool(self.backup or self.restore) or self.procedure is not None
+        return bool(self.backup or self.all_restore_steps) or self.procedure is not None
 
     @property
     def keep_directories(self) -> list[str]:
@@ -905,10 +986,10 @@ class Drill(_Section):
         """The machine to destroy, for each disaster that has a fixed one."""
         victims: dict[DisasterName, str] = {}
         for each in self.disasters:
-            if isinstance(each, TargetedDisaster):
-                victims[Disaster(each.name)] = each.on
-            elif each is Disaster.ONE_MANAGER_LOST:
-                victims[each] = "manager1"  # scripts often rely on it
+            if isinstance(each, BuiltInDisaster) and each.on:
+                victims[each.name] = each.on
+            elif _name_of(each) is Disaster.ONE_MANAGER_LOST:
+                victims[Disaster.ONE_MANAGER_LOST] = "manager1"  # scripts often rely on it
         return victims
 
     @property
@@ -917,24 +998,15 @@ class Drill(_Section):
         return {each.name: each.steps for each in self.disasters if isinstance(each, OneStepDisaster | CustomDisaster)}
 
     @property
-    def client_image_packages(self) -> list[str]:
-        """The packages to build into the client's image.
-
-        Servers need apt on the host anyway, so with them the client's packages are installed after its boot. That
-        takes seconds instead of an image build, and works on VMs too.
-        """
-        return [] if self.servers.endpoints else self.client.packages
-
-    @property
     def has_setup_steps(self) -> bool:
-        """Whether `provision` or `prepare` steps may create what the stacks need."""
-        commands = (re.sub(r"(^|\s)#.*", "", step.run) for step in (*self.provision, *self.prepare))
+        """Whether `provision`, `prepare` or `deploy` steps may create what the stacks need."""
+        commands = (re.sub(r"(^|\s)#.*", "", step.run) for step in (*self.provision, *self.prepare, *self.deploy))
         return any(command.strip() != CREATE_REPOSITORY for command in commands)
 
     @property
     def all_stacks(self) -> tuple[StackFile, ...]:
-        """Every stack; a single one without a name is called `app`."""
-        return tuple(self.stacks) or (StackFile(name="app", file=str(self.stack)),)
+        """Every stack file that the lab deploys itself; a single one without a name is called `app`."""
+        return tuple(self.stacks) if self.stack is None else (StackFile(name="app", file=self.stack),)
 
 
 class UpgradeDrill(Drill):
@@ -952,6 +1024,28 @@ class LoadedDrill:
         self.file, self.spec = file, spec
         self.directory = file.path.parent
         self.kept_volumes = kept_volumes or {}  # by the path that has replaced each under `keep`
+
+    def with_spec(self, spec: Drill) -> LoadedDrill:
+        return type(self)(self.file, spec, self.kept_volumes)
+
+    def for_disaster(self, disaster: DisasterName) -> LoadedDrill:
+        """Return the drill whose `restore` is the one for this disaster."""
+        return self.with_spec(self.spec.model_copy(update={"restore": self.spec.restore_after(disaster)}))
+
+    @cached_property
+    def carried(self) -> carried_files.Carried:
+        """What the machines get in /opt/procedure. Raises UsageProblem."""
+        named = carried_files.list_entries(self.spec.carry, self.directory)
+        if not self.spec.deploy:
+            return named
+        commands = [step.run for steps in self.spec.step_lists.values() for step in steps if not step.service]
+        scripts = carried_files.list_named_scripts(commands, self.directory)
+        return {**scripts, **carried_files.list_tracked(self.directory), **named}
+
+    @property
+    def mount_directory(self) -> Path:
+        """The directory on the nodes that a relative path of a bind mount, such as ./uploads, refers to."""
+        return Path(carried_files.PROCEDURE_DIRECTORY) if self.spec.deploy else self.directory
 
     @property
     def has_other_services(self) -> bool:
@@ -1019,10 +1113,10 @@ def read_drill(path: Path, *, check_files: bool = True, model: type[Drill] = Dri
         raise file.error_at((), message("not a drill file: expected YAML keys, starting with `version: 2`"))
     models = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server, Redirect)
     spec = validate_yaml(file, model, models, _is_text_field, empty_fields=_find_empty_values(file))
-    label_entries(spec, path.parent, spec.carry)
     if spec.env_file and (env_file := path.parent / spec.env_file).exists():  # else `require_files` reports it
         spec = spec.with_env_file_variables(read_env_file(env_file))
     drill = LoadedDrill(file, spec)
+    label_entries(spec, Path(), [str(carried.path) for carried in drill.carried.values() if carried.path.is_file()])
     if check_files:
         drill.require_files()
     return drill

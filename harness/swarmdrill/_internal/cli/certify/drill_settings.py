@@ -12,6 +12,7 @@ from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.flags import CertifyOptions
 from swarmdrill._internal.cli.engine_choice import choose_engine_for_version
 from swarmdrill._internal.cli.shared_options import EngineOptions, GivenSettings
+from swarmdrill._internal.lab.machines.planning import needs_newer_client
 from swarmdrill._internal.preflight.checks import check_drill
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.drill_file import LoadedDrill
@@ -22,7 +23,11 @@ _DRILL_SETTING = re.compile(r"\s(data|external|lab)\.[a-z]|under (images|provisi
 def derive_settings(drill: LoadedDrill, given: GivenSettings, **overrides: object) -> Settings:
     """Return the requested lab settings, with the requested Docker version resolved to an available engine."""
     settings = read_requested_settings(drill, given, **overrides)
-    return replace(settings, engine=choose_engine_for_version(settings.engine))
+    settings = replace(settings, engine=choose_engine_for_version(settings.engine))
+    packages = drill.spec.client.packages
+    if not settings.client and not drill.spec.servers.endpoints and needs_newer_client(packages, settings.engine):
+        return replace(settings, client=tuple(packages))  # builds them into an image of its own
+    return settings
 
 
 def read_requested_settings(drill: LoadedDrill, given: GivenSettings, **overrides: object) -> Settings:
@@ -39,8 +44,7 @@ def read_requested_settings(drill: LoadedDrill, given: GivenSettings, **override
         "subnet": lab.subnet,
         "timeout_scale": lab.timeout_scale,
         "daemon_json": lab.daemon_json and drill.resolve_path(lab.daemon_json).absolute(),
-        # A drill's lab always has a client machine; "yes" means one without extra packages.
-        "client": ",".join(drill.spec.client_image_packages) or "yes",
+        "client": "yes",  # a drill's lab always has a client machine
         **overrides,
     }
     drill_texts = {name: str(value) for name, value in from_drill.items() if value is not None}

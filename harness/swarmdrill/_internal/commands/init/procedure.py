@@ -13,9 +13,9 @@ from typing import Any
 from swarmdrill._internal.base.documents.text_file import decode
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.execution.provisioning import carried_path
 from swarmdrill._internal.explain.scripts import read_code, to_code
 from swarmdrill._internal.preflight.needed_files import find_uncarried_files
+from swarmdrill._internal.request.carried_files import carried_path, list_entries
 from swarmdrill._internal.request.drill_file import CREATE_REPOSITORY
 from swarmdrill._internal.request.stacks.stack_service import read_if_text
 
@@ -82,7 +82,7 @@ class Script:
 
     def with_named_files(self) -> Script:
         """Add the project's files that the script names, such as one that it sources."""
-        uncarried = find_uncarried_files([self.command], self.files, Path())
+        uncarried = find_uncarried_files([self.command], list_entries(self.files, Path()), Path())
         named = [file.entry for file in uncarried if not file.may_be_output]
         scripts = [each for each in named if _is_script(Path(each))]
         return Script(self.command, [*self.files, *scripts], [each for each in named if each not in scripts])

@@ -1,5 +1,6 @@
 """Create a lab's network, its SSH key, and its plan: the machines that the Vagrantfile will boot."""
 
+from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -132,6 +133,15 @@ def _plan_nodes(settings: Settings, subnet: str, client_image: str | None) -> tu
     return tuple(nodes)
 
 
+def needs_newer_client(packages: Collection[str], engine: str) -> bool:
+    """Return whether a client with these packages needs a newer Debian than the nodes. Raises UsageProblem."""
+    if {"ansible", "ansible-core"}.isdisjoint(packages):
+        return False
+    release = releases.find_release(engine)
+    # Debian 12's Ansible 2.14 lacks deb822_repository, with which roles add Docker's repository.
+    return release.is_from_docker and release.suite == "bookworm" and not release.base
+
+
 def _prepare_client_image(settings: Settings, provider: Provider, release: EngineRelease) -> str | None:
     """Build an image with the client's extra packages (`settings.client`). Return None if it needs none."""
     if not settings.client:
@@ -144,9 +154,7 @@ def _prepare_client_image(settings: Settings, provider: Provider, release: Engin
             name=provider.name,
         )
         raise UsageProblem(problem)
-    has_ansible = not {"ansible", "ansible-core"}.isdisjoint(settings.client)
-    if has_ansible and release.is_from_docker and release.suite == "bookworm" and not release.base:
-        # Debian 12's Ansible 2.14 lacks deb822_repository, with which roles add Docker's repository.
+    if needs_newer_client(settings.client, settings.engine):
         release = replace(release, suite="trixie")
     return provider.prepare(replace(release, packages=(*release.packages, *settings.client)))
 

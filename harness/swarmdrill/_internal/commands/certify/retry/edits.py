@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
 from swarmdrill._internal.execution import servers
-from swarmdrill._internal.execution.provisioning import carried_path
 from swarmdrill._internal.execution.steps import PROCEDURE_DIRECTORY
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.request.drill_file import Step
@@ -27,9 +26,9 @@ class Inputs:
         self.request = request
         loaded, self._drill = request.drill, request.drill.spec
         self.carried_files = {  # by their paths below /opt/procedure
-            str(Path(carried_path(entry), file.relative_to(loaded.resolve_path(entry)))): file
-            for entry in self._drill.carry
-            for file in _list_files(loaded.resolve_path(entry))
+            name: carried.path
+            for name, carried in loaded.carried.items()
+            if not carried.stays_link and carried.path.is_file()
         }
         self._carried = {name: _version(file) for name, file in self.carried_files.items()}
         self.images = {**image_ids, **{str(each): str(each.stat().st_ctime_ns) for each in loaded.image_archives}}
@@ -64,9 +63,9 @@ class Inputs:
     def _is_needed_before_restore(self, file: str) -> bool:
         """Whether the drill gives a carried file to a setup step, or to the backup and not to the restore."""
         drill, data = self._drill, self._drill.data
-        if _is_named(file, (*drill.provision, *drill.prepare, *data.seed, *data.change, *data.traffic)):
+        if _is_named(file, (*drill.provision, *drill.prepare, *drill.deploy, *data.seed, *data.change, *data.traffic)):
             return True
-        return _is_named(file, drill.backup) and not _is_named(file, drill.restore)
+        return _is_named(file, drill.backup) and not _is_named(file, drill.all_restore_steps)
 
 
 def _is_named(file: str, steps: Iterable[Step]) -> bool:
