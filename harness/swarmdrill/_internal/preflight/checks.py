@@ -110,7 +110,7 @@ def check_drill(
     for entry in spec.all_stacks:  # skip those with a missing file, which `require_files` has reported
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():
-                result.stacks[entry.name] = load_stack(drill, entry, environment)
+                result.stacks[entry.name] = load_stack(drill, entry, environment, settings.engine)
     remember_secrets(drill, result.stacks, environment)
     archived: dict[str, ArchivedImage] = {}
     are_archives_listed = True

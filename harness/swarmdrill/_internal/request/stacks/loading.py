@@ -11,8 +11,11 @@ from swarmdrill._internal.request.stacks.resolved import ResolvedStack, resolve
 from swarmdrill._internal.request.variables import find_uses, interpolate
 
 
-def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, str]) -> ResolvedStack:
-    """Read and resolve a stack. Only the variables that it uses are taken from `environment`. Raises UsageProblem."""
+def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, str], engine: str = "") -> ResolvedStack:
+    """Read and resolve a stack for a lab with `engine`, or else with the drill's. Raises UsageProblem.
+
+    Only the variables that it uses are taken from `environment`.
+    """
     sources = [read_compose_yaml(drill.resolve_path(entry.file))]
     sources += [read_yaml(drill.resolve_path(each)) for each in entry.overrides]
     placeholders = drill.spec.external.variables
@@ -22,7 +25,7 @@ def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, s
     values = exported | from_env_file
     needed_placeholders = {name: value for name, value in placeholders.items() if not values.get(name)}
     # The drill's own variables override the environment, and placeholders fill in what is unset or empty.
-    stack = resolve(sources, values | needed_placeholders | drill.spec.variables)
+    stack = resolve(sources, values | needed_placeholders | drill.spec.variables, engine or drill.spec.lab.engine or "")
     redirect_services(drill.spec, entry.name, stack)
     return stack
 

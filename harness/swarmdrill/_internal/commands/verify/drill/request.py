@@ -119,7 +119,7 @@ def load_checked_stacks(
     require_loadable(archives)
     for entry in spec.all_stacks:
         with checks.collect_problems():
-            checks.stacks[entry.name] = load_stack(drill, entry, environment)
+            checks.stacks[entry.name] = load_stack(drill, entry, environment, settings.engine)
     remember_secrets(drill, checks.stacks, environment)
     checks.raise_if_problems()  # the remaining checks need all stacks
     checks.problems += find_unknown_step_nodes(drill, settings)
