@@ -167,7 +167,7 @@ def check_drill(
     result.add_flaws(find_missing_files(drill, spec.step_lists), may_refuse=causes_disasters)
     result.problems += servers.find_server_errors(drill, result.stacks)
     shared_stores: set[str] = set()
-    if len(result.stacks) == len(spec.all_stacks):  # every stack was loaded
+    if spec.has_all_stacks(result.stacks):
         declared = DeclaredData(drill, result.stacks)
         result.problems += [
             *declared.problems(),

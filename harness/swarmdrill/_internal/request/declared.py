@@ -322,8 +322,8 @@ class DeclaredData:
         services: dict[KeyPath, str | None] = {}
         for key in ("seed", "change", "traffic", "queries", "databases"):
             services |= {("data", key, number): each.service for number, each in enumerate(getattr(self.data, key))}
-        for place, steps in (*drill.restores.items(), (("backup",), drill.backup)):
-            services |= {(*place, number): step.service for number, step in enumerate(steps)}
+        for place, procedure in (*drill.restores.items(), (("backup",), drill.backup)):
+            services |= {(*place, number): step.service for number, step in enumerate(procedure)}
         for name, steps in drill.custom_disasters.items():
             position = drill.disaster_names.index(CustomName(name))
             services |= {("disasters", position, "steps", number): each.service for number, each in enumerate(steps)}

@@ -7,7 +7,7 @@ A drill deploys the stacks, takes two backups, causes a disaster, and runs the r
 import re
 import shlex
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import StrEnum
 from functools import cached_property, reduce
 from ipaddress import IPv4Address, IPv4Network
@@ -923,6 +923,10 @@ class Drill(_Section):
         """The names of the stacks that the `deploy` steps are known to deploy, and of those that the lab deploys."""
         deployed = self._deployment.stacks if self._deployment else ()
         return [*deployed, *(stack.name for stack in self.all_stacks)]
+
+    def has_all_stacks(self, stacks: Collection[str]) -> bool:
+        """Return whether these are all of the drill's stacks, so that a check can rely on what they lack."""
+        return not self.has_unknown_stacks and len(stacks) == len(self.stack_names)
 
     def restore_after(self, disaster: DisasterName) -> list[Step]:
         """Return the disaster's own restore, or else the drill's."""
