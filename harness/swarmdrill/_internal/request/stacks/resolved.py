@@ -128,7 +128,7 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
     changes = [dict.fromkeys(absent, os.devnull) for absent in absent_env_files]
     texts = _render(sources, changes)
     result = _run_stack_config(program, texts, variables, directory)
-    notes = []
+    notes: list[Message] = []
     if not _has_model(result):
         # Either the stack is invalid or the client lacks `stack config`. Only a client that has it lists this option.
         has_command = "--skip-interpolation" in _run_stack_config(program, texts, variables, directory, "--help").stdout
@@ -270,9 +270,15 @@ for _tag in ("value", "timestamp", "merge"):
     _DockerLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", yaml.SafeLoader.construct_yaml_str)
 
 
+def parse_stack_config(text: str) -> Model:
+    """Parse the output of `docker stack config`."""
+    model: Model = yaml.load(text, _DockerLoader)
+    return model
+
+
 def _parse_docker_output(text: str, directory: Path, absent_env_files: Sequence[Mapping[KeyPath, str]]) -> Model:
     """Parse the model, and put the absent env files back in place of their stand-in, /dev/null."""
-    model: Model = yaml.load(text, _DockerLoader)
+    model = parse_stack_config(text)
     for service in model["services"].values():
         if "env_file" in service:
             real_files = (each for each in service["env_file"] if each != os.devnull)
