@@ -20,7 +20,8 @@ s3() { curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -H x-amz-content-sha256:UNSIGN
 s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY $AWS_ENDPOINT_URL/ | grep nightly
 s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY -T /etc/passwd $AWS_ENDPOINT_URL/nightly/file
 s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY http://nightly.vault.lab.test:9000/file | cmp - /etc/passwd
-s3 -u $AWS_ACCESS_KEY_ID:mistyped $AWS_ENDPOINT_URL/nightly/file 2>&1 | grep 403
+s3 -u other:keys $AWS_ENDPOINT_URL/nightly/file | cmp - /etc/passwd
+curl -fsS $AWS_ENDPOINT_URL/nightly/file 2>&1 | grep 403
 docker network create own
 docker run --rm --network own nginx curl -fsS $AWS_ENDPOINT_URL/healthz
 echo 'put /etc/passwd file' | sftp -b - backup@vault.lab.test

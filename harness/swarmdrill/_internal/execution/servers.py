@@ -40,7 +40,8 @@ def step_variables(drill: Drill) -> dict[str, str]:
         "AWS_ACCESS_KEY_ID": s3.DEFAULT_ACCESS_KEY,
         "AWS_SECRET_ACCESS_KEY": s3.DEFAULT_SECRET_KEY,
         "AWS_DEFAULT_REGION": "us-east-1",
-        "AWS_CA_BUNDLE": names.CA_BUNDLE,
+        # The AWS CLI has its own authorities. It also reads AWS_CA_BUNDLE, but with that, Debian's rclone cannot start.
+        "REQUESTS_CA_BUNDLE": names.CA_BUNDLE,
         **variables,
     }
 
@@ -59,7 +60,7 @@ def hosted_images(drill: Drill, stacks: Mapping[str, ComposeFile]) -> list[str]:
 def find_server_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
     """Yield an error for each setting that would keep the servers or the disaster `registry-lost` from working."""
     spec = drill.spec
-    has_all_stacks = len(stacks) == len(spec.all_stacks)  # a stack that is not loaded may use the registry
+    has_all_stacks = spec.has_all_stacks(stacks)  # a stack that is not loaded may use the registry
     if Disaster.REGISTRY_LOST in spec.disasters and has_all_stacks and not hosted_images(spec, stacks):
         text = message("registry-lost needs servers.registry, and a service that runs a tagged image from that host")
         yield drill.file.error_at(("disasters",), text).message
@@ -90,6 +91,11 @@ def provide_servers(drill: Drill, roles: MachineRoles, machines: Sequence[Machin
     addresses = {name: f"{subnet}.{octet}" for octet, name in enumerate(hosts, CLIENT_OCTET + 1)}
     if not addresses:
         return
+    if servers.s3:
+        s3_address = addresses[servers.endpoints["s3"][0]]
+        for name in s3.list_host_names(servers.s3.endpoint):
+            if not any(allowed.partition(":")[0] == name for allowed in drill.lab.allow):
+                addresses.setdefault(name, s3_address)
     if client in machines and not (roles.cluster.lab.directory / _SERVERS_STARTED_MARKER).exists():
         with trace.phase("start the lab's servers: {names:,}", names=hosts):
             _start_servers(drill, roles, addresses)
@@ -109,7 +115,7 @@ def provide_servers(drill: Drill, roles: MachineRoles, machines: Sequence[Machin
 def _start_servers(drill: Drill, roles: MachineRoles, addresses: Mapping[str, str]) -> None:
     servers, client, lab = drill.servers, roles.client, roles.cluster.lab
     address_by_kind = {kind: addresses[name] for kind, (name, _port) in servers.endpoints.items()}
-    for address in addresses.values():
+    for address in dict.fromkeys(addresses.values()):
         names.add_address(client, address)
     names.issue_certificate(client, addresses)
     names.configure_name_and_trust(client, client, addresses)
@@ -119,9 +125,7 @@ def _start_servers(drill: Drill, roles: MachineRoles, addresses: Mapping[str, st
     if servers.sftp:
         sftp.start(client, address_by_kind["sftp"], servers.sftp.port, servers.sftp.user, servers.sftp.directories)
     if servers.s3:
-        variables = step_variables(drill)
-        keys = variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"]
-        s3.start(client, address_by_kind["s3"], servers.s3.endpoint, servers.s3.buckets, keys)
+        s3.start(client, address_by_kind["s3"], servers.s3.endpoint, servers.s3.buckets)
     (lab.directory / _SERVERS_STARTED_MARKER).touch()
 
 

@@ -29,7 +29,7 @@ class Registry:
         # Configure no cache, so that files which a restore puts back are served at once.
         config = {
             "version": "0.1",
-            "log": {"level": "error", "accesslog": {"disabled": True}},
+            "log": {"level": "error"},  # besides the access log, which shows the requests that it does not support
             "storage": {"filesystem": {"rootdirectory": STORAGE}, "delete": {"enabled": True}},
             "http": {"addr": f"{address}:{port or 443}", "tls": {"certificate": names.CERTIFICATE, "key": names.KEY}},
         }

@@ -1,12 +1,16 @@
-"""Run an S3 server in a lab: SeaweedFS, which the host installs from conda-forge on first use."""
+"""Run an S3 server in a lab. The program `s3-gateway` accepts any keys, and SeaweedFS keeps the objects on disk.
+
+The host installs SeaweedFS from conda-forge on first use.
+"""
 
 import hashlib
 import json
-import shlex
+import re
 import shutil
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from importlib.resources import files
 from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -22,43 +26,69 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 DEFAULT_ACCESS_KEY, DEFAULT_SECRET_KEY = "swarmdrill-access", "swarmdrill-secret"
 _PACKAGE = "seaweedfs=4.18"
 _STORAGE = "/var/lib/seaweedfs"
-# SeaweedFS's internal servers listen here, because its S3 gateway (the only part that others reach) takes 127.0.0.1.
-_INTERNAL_ADDRESS = "127.0.0.2"
+# Only the gateway reaches SeaweedFS, whose S3 port also takes 127.0.0.1.
+_INTERNAL_ADDRESS, _STORE_PORT = "127.0.0.2", 8333
 FILER_URL = f"http://{_INTERNAL_ADDRESS}:8888"  # SeaweedFS's filer, which shows the objects as files below /buckets.
+_STORE = f"{_INTERNAL_ADDRESS}:{_STORE_PORT}"
 _RECONFIGURE_SECONDS = 30
+_CURL = "curl --fail --silent --show-error"
 _OPTIONS = (
     *(f"-dir={_STORAGE}", f"-ip={_INTERNAL_ADDRESS}", "-master.peers=none", "-master.telemetry=false"),
     *("-volume.max=1000", "-volume.minFreeSpace=10MiB", "-volume.preStopSeconds=0"),
-    *("-s3", "-s3.config=s3.json", "-s3.port.grpc=18333", "-s3.port.iceberg=0"),
+    *("-s3", "-s3.config=s3.json", f"-s3.ip.bind={_INTERNAL_ADDRESS}", f"-s3.port={_STORE_PORT}"),
+    *("-s3.port.grpc=18333", "-s3.port.iceberg=0"),
 )
+_AWS_NAME = re.compile(r"s3(?:[.-](?:dualstack\.)?(?P<region>[a-z0-9-]+))?\.amazonaws\.com")
+_AWS_REGIONS = """
+    af-south-1 ap-east-1 ap-east-2 ap-northeast-1 ap-northeast-2 ap-northeast-3 ap-south-1 ap-south-2 ap-southeast-1
+    ap-southeast-2 ap-southeast-3 ap-southeast-4 ap-southeast-5 ap-southeast-6 ap-southeast-7 ca-central-1 ca-west-1
+    eu-central-1 eu-central-2 eu-north-1 eu-south-1 eu-south-2 eu-west-1 eu-west-2 eu-west-3 il-central-1 me-central-1
+    me-south-1 mx-central-1 sa-east-1 us-east-1 us-east-2 us-west-1 us-west-2
+"""
 
 
-def start(host: Machine, address: str, endpoint: str, buckets: Sequence[str], credentials: tuple[str, str]) -> None:
-    """Start a server with empty buckets. It accepts only `credentials`: an access key and secret. Raises LabBroken."""
+def list_host_names(endpoint: str) -> list[str]:
+    """Return the server's host names. For AWS, clients derive further ones from their region."""
+    name = str(urlsplit(endpoint).hostname)
+    host_names = [name]
+    if match := _AWS_NAME.fullmatch(name):
+        host_names.append("s3.amazonaws.com")
+        for region in filter(None, (match["region"], *_AWS_REGIONS.split())):
+            host_names += [f"s3.{region}.amazonaws.com", f"s3.dualstack.{region}.amazonaws.com"]
+    return list(dict.fromkeys(host_names))
+
+
+def start(host: Machine, address: str, endpoint: str, buckets: Sequence[str]) -> None:
+    """Start a server with empty buckets. Raises LabBroken."""
+    units.upload(host, _ensure_seaweedfs(), "/usr/local/bin/weed")
+    units.write(host, "s3.json", json.dumps({"identities": [{"name": "anonymous", "actions": ["Admin"]}]}))
+    host.run(f"mkdir -p {_STORAGE}")
+    units.start(host, "s3-store", ["weed", "server", *_OPTIONS], probe=f"{_CURL} http://{_STORE}/healthz")
+    for bucket in dict.fromkeys(buckets):
+        host.run(f"{_CURL} --request POST {FILER_URL}/buckets/{bucket}/")
     url = urlsplit(endpoint)
     is_secure = url.scheme == "https"
-    units.upload(host, _ensure_seaweedfs(), "/usr/local/bin/weed")
-    access_key, secret = credentials
-    identity = {"name": "lab", "credentials": [{"accessKey": access_key, "secretKey": secret}], "actions": ["Admin"]}
-    units.write(host, "s3.json", json.dumps({"identities": [identity]}), mode="600")
-    host.run(f"mkdir -p {_STORAGE}")
-    command = ["weed", "server", *_OPTIONS, f"-s3.ip.bind={address}", f"-s3.domainName={url.hostname}"]
-    command += [f"-s3.port={url.port or (443 if is_secure else 80)}"]
+    port = url.port or (443 if is_secure else 80)
+    settings = {"address": address, "port": port, "names": list_host_names(endpoint), "store": _STORE}
     if is_secure:
-        command += [f"-s3.cert.file={names.CERTIFICATE}", f"-s3.key.file={names.KEY}"]
-    curl = "curl --fail --silent --show-error"
-    units.start(host, "s3", command, probe=f"{curl} {url.scheme}://{url.netloc}/healthz")
-    for bucket in dict.fromkeys(buckets):
-        host.run(f"{curl} --request POST {FILER_URL}/buckets/{bucket}/")
+        settings |= {"certificate": names.CERTIFICATE, "key": names.KEY}
+    units.write(host, "s3-gateway.json", json.dumps(settings))
+    units.write(host, "s3-gateway", (files(__package__) / "s3-gateway").read_text("utf-8"), mode="755")
+    units.start(host, "s3", [f"{units.DIRECTORY}/s3-gateway", "s3-gateway.json"], probe=f"{_CURL} {endpoint}/healthz")
+
+
+def list_buckets(host: Machine) -> set[str]:
+    """Return the names of the buckets that exist now. Raises LabBroken."""
+    listing = json.loads(host.shell.quietly(f"{_CURL} --header 'Accept: application/json' {FILER_URL}/buckets/"))
+    return {entry["FullPath"].removeprefix("/buckets/") for entry in listing["Entries"] or ()}
 
 
 @contextmanager
-def rejecting_uploads(host: Machine, endpoint: str, key_and_secret: tuple[str, str]) -> Iterator[None]:
+def rejecting_uploads(host: Machine, endpoint: str) -> Iterator[None]:
     """Reject uploads within the block, as SeaweedFS does for a bucket over its quota. Raises ConditionNotMet."""
     bucket = "swarmdrill-probe"  # uploads to this bucket show when a change of configuration has taken effect
-    credentials = shlex.quote(":".join(key_and_secret))
-    upload = f"curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user {credentials} --request PUT"
-    upload += f" --header x-amz-content-sha256:UNSIGNED-PAYLOAD --data probe {endpoint}/{bucket}/probe"
+    upload = f"curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user {DEFAULT_ACCESS_KEY}:{DEFAULT_SECRET_KEY}"
+    upload += f" --request PUT --data probe {endpoint}/{bucket}/probe"
 
     def configure_buckets(*, read_only: bool) -> None:
         rules = json.dumps({"locations": [{"locationPrefix": "/buckets/", "readOnly": True}] if read_only else []})

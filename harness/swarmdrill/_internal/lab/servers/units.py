@@ -1,5 +1,6 @@
 """Install and start servers as systemd units on a lab machine, and detect when one crashes or hangs."""
 
+import json
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -88,6 +89,17 @@ def refusing_connections(machine: Machine, name: str, port: int) -> Iterator[Non
         yield
     finally:
         machine.run(f"iptables -w -D {rule}", check=False)
+
+
+def read_log(machine: Machine, unit: str, since: float, until: float) -> Iterator[tuple[float, str]]:
+    """Yield the time and text of each line that a unit logged in a period of Unix times. Raises LabBroken."""
+    period = f"--since=@{since:.6f} --until=@{until:.6f}"
+    output = machine.shell.quietly(f"journalctl --unit={unit} {period} --output=json --output-fields=MESSAGE")
+    for entry in map(json.loads, output.splitlines()):
+        text = entry.get("MESSAGE") or ""
+        if isinstance(text, list):  # the bytes of a line with control characters
+            text = bytes(text).decode(errors="replace")
+        yield int(entry["__REALTIME_TIMESTAMP"]) / 1e6, text.strip()
 
 
 def find_server_failures(machine: Machine) -> Iterator[Message]:

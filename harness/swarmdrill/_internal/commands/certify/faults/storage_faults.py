@@ -17,7 +17,6 @@ from swarmdrill._internal.commands.certify.faults.container_mounts import share_
 from swarmdrill._internal.commands.certify.faults.destinations import DestinationKind, Destinations, StoredFile
 from swarmdrill._internal.commands.certify.faults.injection import CannotInject, Injection, Injector, NotApplicable
 from swarmdrill._internal.data.locations import to_node_path, with_server_paths
-from swarmdrill._internal.execution.servers import step_variables
 from swarmdrill._internal.lab.servers import s3, units
 from swarmdrill._internal.lab.servers.shares import find_share
 from swarmdrill._internal.lab.swarm.machine import Machine
@@ -193,10 +192,9 @@ def _make_directories_read_only(targets: _MountTargets) -> Iterator[Injection]:
 
 @contextmanager
 def _fill_buckets(context: DrillContext, destinations: Destinations) -> Iterator[Injection]:
-    server, variables = context.spec.servers.s3, step_variables(context.spec)
+    server = context.spec.servers.s3
     assert server, "the drill has this kind of destination"
-    keys = variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"]
-    with s3.rejecting_uploads(context.roles.client, server.endpoint, keys):
+    with s3.rejecting_uploads(context.roles.client, server.endpoint):
         effect = message("A test upload to {server} was rejected, as it is over a quota", server=server.endpoint)
         yield Injection(effect, blocks_every_write=len(destinations.paths) == 1)  # if no other kind is used
 
