@@ -43,6 +43,11 @@ def add_shares(draft: Draft) -> None:
     draft.notes += _ask_about_binds(draft)
 
 
+def list_shared_volumes(draft: Draft) -> set[str]:
+    """Return the volumes that the draft puts on a share of the lab."""
+    return {volume.name for volume in _list_network_volumes(draft.stacks)}
+
+
 def _list_network_volumes(stacks: Mapping[str, ResolvedStack]) -> Iterator[_NetworkVolume]:
     """Yield one for each mount."""
     for service in list_services(stacks):

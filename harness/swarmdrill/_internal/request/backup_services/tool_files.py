@@ -54,6 +54,7 @@ class Commands(_Section):
 class Tool(_Section):
     name: str
     manual: str
+    is_tested: bool = False  # a lab test runs its draft with the real backup program; otherwise the draft says so
     images: re.Pattern[str]  # the end of an image's name, without its tag
     signature: frozenset[str] = frozenset()  # variables that together identify a rebuilt image of any name
     job_label: str = ""  # makes the tool a scheduler, which starts the services that have this label

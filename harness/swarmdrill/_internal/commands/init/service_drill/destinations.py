@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Any
@@ -27,8 +27,7 @@ from swarmdrill._internal.request.stacks.stack_service import NodeMount, StackSe
 # No name below .test exists on the internet (RFC 6761), so even an open lab reaches no real server.
 _HOSTS = {"s3": "s3.swarmdrill.test", "sftp": "sftp.swarmdrill.test"}
 _SFTP_USER = "backup"
-# Debian's rclone fails with "unsupported transport" if AWS_CA_BUNDLE is set, as it is for steps.
-_RCLONE = "env -u AWS_CA_BUNDLE rclone copy --s3-env-auth --s3-provider=Other"
+_RCLONE = "rclone copy --s3-env-auth --s3-provider=Other"
 DOWNLOADS = "/tmp/downloaded-backups"
 
 
@@ -48,7 +47,10 @@ def fill_in(template: str, **values: str) -> str:
 class Destinations:
     """Collects the destinations of all backup services, as sections of the drill and `notes` for the user."""
 
-    def __init__(self, services: Sequence[StackService], applications: Sequence[StackService]) -> None:
+    def __init__(
+        self, services: Sequence[StackService], applications: Sequence[StackService], shared_volumes: Collection[str]
+    ) -> None:
+        self._shared_volumes = shared_volumes  # the lab has a share for each
         self._services, self._applications = services, applications
         self._application_mounts = [mount for each in applications for mount in each.mounts if not mount.read_only]
         self._database_paths = {
@@ -150,7 +152,8 @@ class Destinations:
         is_host_specific = not mount.volume and (mount.path.is_relative_to(Path.cwd()) or has_variable)
         other_paths = (each.path for application in self._applications for each in application.mounts)
         holds_other_data = any(mount.path in each.parents for each in other_paths)
-        if (mount.is_remote or is_host_specific) and not holds_other_data:
+        is_unavailable = mount.is_remote and mount.volume not in self._shared_volumes
+        if (is_unavailable or is_host_specific) and not holds_other_data:
             self.kept[mount.path] = self._replace(mount.path)
             text = message(
                 "In the lab, a local directory replaces {name}, so the drill does not test that storage.",

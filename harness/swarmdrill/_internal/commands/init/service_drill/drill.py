@@ -20,6 +20,8 @@ from swarmdrill._internal.commands.init.service_drill.obstacles import (
 )
 from swarmdrill._internal.commands.init.service_drill.pruning import describe_shared_pruning
 from swarmdrill._internal.commands.init.service_drill.steps import Steps
+from swarmdrill._internal.commands.init.shares import list_shared_volumes
+from swarmdrill._internal.commands.init.untested import describe_untested_services
 from swarmdrill._internal.explain.script_services import find_backup_services
 from swarmdrill._internal.request.backup_services.recognition import (
     BackupService,
@@ -74,7 +76,7 @@ def draft_service_drill(ordinary: Draft) -> ServiceDrill | None:
     if not backups:
         return None
     applications = [each for each in services if all(each is not backup.service for backup in found)]
-    destinations = Destinations(services, applications)
+    destinations = Destinations(services, applications, list_shared_volumes(ordinary))
     destination_of = {each.service: destinations.add(each) for each in found}
     servers = find_servers(applications)
     stores = coverage.list_stores(applications, backups, servers, destinations.guessed_sources)
@@ -90,6 +92,7 @@ def draft_service_drill(ordinary: Draft) -> ServiceDrill | None:
     plan = DataPlan(ordinary, stores, coverages, destinations)
     sections = _adapt_sections(ordinary, destinations)
     sections["data"] = _without_empty(plan.section | {"seed": steps.seed})
+    untested = list(describe_untested_services(backups))
     summary = [
         *([] if plan.checks_data else [NO_DATA]),
         *_summarize(coverages, stores),
@@ -98,10 +101,12 @@ def draft_service_drill(ordinary: Draft) -> ServiceDrill | None:
         *describe_shared_pruning(backups, destinations),
         *plan.describe(),
         *dict.fromkeys([*destinations.notes, *steps.notes, *_missing_env_files(coverages)]),
+        *untested,
     ]
     names = [each.service.name for each in backups]
     procedure = _procedure(steps, destinations, plan)
-    return ServiceDrill(replace(ordinary, sections=sections), procedure, names, summary, plan.undecided)
+    draft = replace(ordinary, sections=sections, notes=[*ordinary.notes, *untested])
+    return ServiceDrill(draft, procedure, names, summary, plan.undecided)
 
 
 def describe_backup_labels(draft: Draft) -> Iterator[Message]:
