@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
 
 import pytest
 
@@ -98,6 +98,32 @@ def test_a_tcp_server_answers_unless_it_closes_the_connection_at_once(greeting, 
             threading.Thread(target=greet, daemon=True).start()
         request = json.dumps({"once": [f"tcp://127.0.0.1:{server.getsockname()[1]}"], "headers": {}})
         assert subprocess.check_output([sys.executable, PROGRAM], input=request, text=True) == f"{status}\n"
+
+
+@pytest.mark.parametrize("one_at_a_time", [True, False])
+def test_requests_to_a_slow_page_overlap_only_at_a_fixed_rate(one_at_a_time):
+    in_flight, counts = [], []
+
+    class SlowHandler(VirtualHostHandler):
+        def do_GET(self):
+            in_flight.append(self)
+            counts.append(len(in_flight))
+            time.sleep(0.3)
+            in_flight.remove(self)
+            super().do_GET()
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), SlowHandler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        page = [f"http://127.0.0.1:{server.server_port}/", None, None, 404, {}]
+        request = {"interval": 0.05, "timeout": 30, "one_at_a_time": one_at_a_time, "pages": [page]}
+        with subprocess.Popen([sys.executable, PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+            process.stdin.write(json.dumps(request).encode())
+            process.stdin.close()
+            results = [process.stdout.readline().split()[-1] for _ in range(3)]
+            process.kill()
+        server.shutdown()
+    assert results == [b"good"] * 3
+    assert (max(counts) == 1) == one_at_a_time
 
 
 def test_a_refused_connection_never_passes():

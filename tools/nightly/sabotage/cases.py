@@ -106,6 +106,9 @@ class Case:
             return f"wrongly said: {', '.join(wrong)}"
         severities = {"restores", *(each["severity"] for each in reasons)}
         expected = [each for each in STATUSES if each in severities][-1]
+        phases = {step["phase"] for step in certificate["disasters"][0].get("steps", ())}
+        if failures and "backup" in phases and "restore" not in phases:
+            expected = "does-not-restore"  # the drill ended at a backup
         if self.unproven:
             expected = "unknown"
             if unrefused := sorted({*self.unproven} - {*certificate["unproven"]}):

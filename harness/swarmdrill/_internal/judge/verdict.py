@@ -45,7 +45,11 @@ def judge(recording: Recording, policy: Policy = STRICT) -> Judgement | FaultJud
     doubts = _list_doubts(recording, causes)
     gaps = () if causes or doubts else _list_gaps(recording)
     weighing = weigh(findings, doubts=doubts, gaps=gaps, missing_proof=missing_proof)
-    return Judgement(weighing.verdict, findings, weighing.doubts, missing_proof, untested)
+    verdict = weighing.verdict
+    has_restore = any(checkpoint.follows_restore for checkpoint in recording.checkpoints)
+    if verdict is DrillVerdict.WITH_LOSSES and not has_restore:
+        verdict = DrillVerdict.DOES_NOT  # the first backup failed, so nothing was restored
+    return Judgement(verdict, findings, weighing.doubts, missing_proof, untested)
 
 
 def _list_doubts(recording: Recording, causes: set[Cause]) -> list[str]:

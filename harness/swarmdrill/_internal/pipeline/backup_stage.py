@@ -170,6 +170,13 @@ def checking_backups(context: DrillContext, activity: backup_checks.EngineActivi
             journal.add_findings(_find_engine_flaws(journal.backups, inspection.result(), activity, managers))
 
 
+def report_hot_copies(context: DrillContext, activity: backup_checks.EngineActivity) -> None:
+    """Add the hot copies of a backup that failed. They may be why, because tar fails on a file that changes."""
+    managers = [machine.name for machine in context.cluster.managers]
+    flaws = _find_engine_flaws(context.journal.backups, {}, activity, managers)
+    context.journal.add_findings(flaw for flaw in flaws if flaw.cause is Cause.HOT_COPY)
+
+
 def _must_hold_state(context: DrillContext) -> bool:
     """Whether the backup must hold a manager's state. One of data alone is enough if the swarm can outlive the loss."""
     impacts = {traits_of(each).state for each in context.spec.disaster_names}

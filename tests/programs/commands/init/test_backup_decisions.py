@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 
 from swarmdrill._internal.commands.init import procedure
-from swarmdrill._internal.judge.observation import PROBE_SERVICE
 
 pytestmark = pytest.mark.skipif(not shutil.which("jq"), reason="needs jq")
 SCRIPTS = Path(procedure.__file__).with_name(procedure.DIRECTORY)
@@ -185,12 +184,6 @@ def test_a_drained_node_is_refused_only_for_a_container_on_an_overlay_network(sw
 def test_a_finished_job_is_no_obstacle(swarm):
     swarm.service["Spec"]["Mode"] = {"ReplicatedJob": {}}
     swarm.task["Status"]["State"] = "complete"
-    assert swarm.run("backup") == 0, swarm.output
-
-
-def test_the_labs_probe_service_is_no_obstacle(swarm):
-    swarm.service["Spec"]["Name"] = PROBE_SERVICE
-    swarm.template["RestartPolicy"] = {"Condition": "none"}
     assert swarm.run("backup") == 0, swarm.output
 
 

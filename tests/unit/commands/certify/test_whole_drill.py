@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
@@ -22,6 +23,8 @@ from swarmdrill._internal.base.events import Event, StepStarted
 from swarmdrill._internal.commands.certify.run import run_drill
 from swarmdrill._internal.data.tracker import DataTracker
 from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.lab.workload.objects import create_secret, list_object_names
+from swarmdrill._internal.lab.workload.services import list_task_containers
 from swarmdrill._internal.pipeline.context import DrillRequest
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
 from swarmdrill._internal.request.compose_file import read_compose
@@ -121,6 +124,67 @@ def test_cold_backup_restores(lab: SimulatedLab) -> None:
     assert outcome.measured.rto is not None
     # The writes that were made after the backup are all gone, as a restore requires.
     assert outcome.measured.changes_lost == outcome.measured.changes > 0
+
+
+def list_own_objects(lab: SimulatedLab) -> list[str]:
+    """Return the names of the lab's services and of its containers' services."""
+    names = [*list_object_names(lab.cluster.managers[0].engine, "service")]
+    for machine in lab.cluster.machines:
+        names += [container.service for container in list_task_containers(machine)]
+    return [name for name in names if name.startswith("swarmdrill-")]
+
+
+@pytest.mark.parametrize(
+    "settings", [{"backup": COLD_BACKUP, "restore": RESTORE}, VOLUME_DRILL | {"data": SEEDED_DATA}]
+)
+def test_steps_see_no_service_of_the_lab_which_returns_for_the_checks(lab: SimulatedLab, settings: Any) -> None:
+    seen: list[list[str]] = []
+    lab.world.handlers.perform("look", lambda _: seen.append(list_own_objects(lab)))
+    look, wait = {"run": "look", "on": "manager1"}, {"run": "true", "order": "rolling"}
+    steps = {phase: [look, *settings[phase], wait, look] for phase in ("backup", "restore")}
+    outcome = lab.drill(**settings | steps)
+
+    assert outcome.verdict == "restores"
+    assert seen == [[]] * 6
+    assert "swarmdrill-probe" in list_own_objects(lab)
+    assert [item.what for item in outcome.not_checked] == ["Service VIPs and ingress"]
+
+
+@pytest.mark.parametrize(("replaces", "verdict"), [(True, "restores-with-losses"), (False, "restores")])
+def test_canary_with_other_content_fails_but_a_pruned_one_is_not_checked(
+    lab: SimulatedLab, replaces: bool, verdict: str
+) -> None:
+    def change_canary(_: Command) -> None:
+        engine = lab.cluster.managers[0].engine
+        engine.docker("secret", "rm", "swarmdrill-canary").or_raise()
+        if replaces:
+            create_secret(engine, "swarmdrill-canary", "other")
+
+    lab.world.handlers.perform("change-canary", change_canary)
+    wait = {"run": "true", "order": "rolling"}
+    outcome = lab.drill(restore=[*RESTORE, wait, {"run": "change-canary", "on": "manager1"}])
+
+    assert outcome.verdict == verdict
+    assert ("secret/swarmdrill-canary" in [item.what for item in outcome.not_checked]) != replaces
+
+
+def test_failed_first_backup_ends_the_drill_after_a_look_at_the_swarm(lab: SimulatedLab) -> None:
+    outcome = lab.drill(backup=[STOP | {"on": "manager3"}, {"run": "cat /missing", "on": "manager3"}, START])
+
+    assert outcome.verdict == "does-not-restore"
+    assert findings(outcome) == [("engine-left-stopped", "manager3"), ("step-failed", "manager3")]
+    assert [step.phase for step in outcome.steps] == ["backup"] * 4  # one run, in which manager3 is never started
+    assert not outcome.unknown_causes
+    assert outcome.ended_at_backup
+
+
+def test_failed_second_backup_is_followed_by_the_restore(lab: SimulatedLab) -> None:
+    lab.world.daemons["manager1"].files.write("/root/once", File.of(""))
+    outcome = lab.drill(backup=[*COLD_BACKUP, {"run": "cat /root/once\nrm /root/once", "on": "manager1"}])
+
+    assert findings(outcome) == [QUORUM_WARNING, ("step-failed", "manager1")]
+    assert outcome.steps[-1].phase == "restore"
+    assert not outcome.ended_at_backup
 
 
 def test_restore_that_does_nothing_fails(lab: SimulatedLab) -> None:

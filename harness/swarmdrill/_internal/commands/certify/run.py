@@ -24,7 +24,7 @@ from swarmdrill._internal.judge.takeover import NOT_REPEATABLE, find_retired_wor
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline import backup_checks, recovery_objectives, restore_stage
-from swarmdrill._internal.pipeline.backup_stage import checking_backups, run_backup
+from swarmdrill._internal.pipeline.backup_stage import checking_backups, report_hot_copies, run_backup
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest, Journal
 from swarmdrill._internal.pipeline.control.lab_copy import take_lab_copy
 from swarmdrill._internal.pipeline.control.request import ControlRequest, NoValidControl, judge_by_control
@@ -139,6 +139,7 @@ def _run_both_backups(progress: _Progress) -> bool:
         return False
     if first.has_failed_step:
         progress.engine_activity = backup_checks.read_engine_activity(deployment.context.cluster)
+        report_hot_copies(deployment.context, progress.engine_activity)
         return False
     _add_snapshot_if_healthy(deployment)
     second = run_backup(deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after)

@@ -50,7 +50,8 @@ list_anonymous_data() {
 }
 
 no_update_runs() {
-    list_services | jq -e 'any(.UpdateStatus.State | IN("updating", "rollback_started")) | not' > /dev/null
+    on "$manager" api /services |
+        jq -e 'any(.UpdateStatus.State | IN("updating", "rollback_started")) | not' > /dev/null
 }
 
 check_updates() {

@@ -8,15 +8,12 @@
 #   gone, displaced        the nodes that a restore does without, and the tasks that ran there
 # Earlier versions wrote only managers, unlock-key, tasks and pinned.
 
-# In a drill, the lab adds a service that looks like a one-shot task, and restarts it by itself.
-list_services() { on "$manager" api /services | jq 'map(select(.Spec.Name != "swarmdrill-probe"))'; }
-
 # make_plan DIRECTORY: needs `manager` and `nodes`.
 make_plan() {
     mkdir -p "$1" &&
         on "$manager" api /swarm/unlockkey | jq -r .UnlockKey > "$1/unlock-key" &&
         jq -r '.[] | select(.ManagerStatus).Description.Hostname' <<< "$nodes" > "$1/managers" &&
-        list_services > "$1/services.json" &&
+        on "$manager" api /services > "$1/services.json" &&
         plan_tasks "$1" > "$1/tasks" &&
         plan_pins "$1" > "$1/pinned"
 }
