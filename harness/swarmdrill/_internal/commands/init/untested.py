@@ -7,7 +7,7 @@ from swarmdrill._internal.request.backup_services.recognition import BackupServi
 
 # A lab test runs each of these from a draft, and checks that this list is complete.
 TESTED_PACKAGES = frozenset(
-    {"awscli", "borgbackup", "borgmatic", "duplicity", "rclone", "restic", "s3cmd", "sqlite3"}
+    {"awscli", "borgbackup", "borgmatic", "duplicity", "python3-boto3", "rclone", "restic", "s3cmd", "sqlite3"}
     | {"age", "bzip2", "pigz", "unzip", "xz-utils", "zip"}
 )
 
