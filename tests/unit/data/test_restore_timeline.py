@@ -30,7 +30,9 @@ def test_moment_depends_on_who_ran_and_on_the_handover():
 def test_periods_without_a_reading_are_merged():
     periods = [RESTORE, replace(BOTH, started_services=WEB), RESTORE, STOP, APPLICATION]
     _, merged, last = Timeline.of(periods, [0, 3, 4], WEB, "erased").intervals
-    assert merged == Interval(seconds=110, application_started=True, application_stopped=True, follows_handover=True)
+    assert merged == Interval(
+        seconds=110, application_started=True, application_stopped=True, follows_handover=True, restore_worked=True
+    )
     assert last == Interval(seconds=10, follows_handover=True)
 
 

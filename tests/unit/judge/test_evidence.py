@@ -168,7 +168,7 @@ def test_lost_files_behind_a_matching_query_get_advice_for_an_export(query):
 
 @pytest.mark.parametrize(
     ("moment", "status"),
-    [("restore", "lost"), ("before-handover", "not-checked"), ("application", "restored"), (None, "restored")],
+    [("restore", "lost"), ("before-handover", "not-checked"), ("application", "not-checked"), (None, "restored")],
 )
 def test_matching_query_does_not_excuse_a_file_that_was_missing_and_generated_again(moment, status):
     key = FileGroup(kind="file", content="other", rewritten=True, replaced=True, moment=moment)

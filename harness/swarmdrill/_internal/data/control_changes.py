@@ -12,7 +12,8 @@ from swarmdrill._internal.data.databases.object_comparison import compare_object
 from swarmdrill._internal.data.databases.row_details import compare_samples
 from swarmdrill._internal.data.databases.snapshots import Snapshot
 from swarmdrill._internal.data.file_changes import directory_digest
-from swarmdrill._internal.data.manifests import ReferenceManifests, group_files
+from swarmdrill._internal.data.manifests import ReferenceManifests, group_files, join_by_file
+from swarmdrill._internal.data.store_use import is_transient
 from swarmdrill._internal.judge.control_model import ChangeKind, Control, ControlChange, ControlPart, PartId
 from swarmdrill._internal.judge.data_model import FileGroup
 from swarmdrill._internal.judge.database_model import ColumnsByRow, Contents
@@ -57,17 +58,21 @@ class Changes:
         return tuple(counts)
 
     def _list_kept_columns(self, restored: Changes, table: str) -> list[frozenset[str]]:
-        """Return what only the restore changed in each row that both updated, unless those rows are few."""
+        """Return what only the restore changed in each row that both updated.
+
+        Chance decides some columns of a row, so a few rows may differ in those that the control changed in other rows.
+        """
         own, wanted = self.columns.get(table, {}), restored.columns.get(table, {})
         kept = [columns - own[key] for key, columns in wanted.items() if own.get(key) and columns - own[key]]
-        return kept if len(kept) > FEW else []
+        usual = frozenset[str]().union(*own.values())
+        return kept if len(kept) > FEW else [columns - usual for columns in kept if columns - usual]
 
     def _list_unusual_columns(self, restored: Changes, table: str) -> list[frozenset[str]]:
         """Return the columns that the control changed in no row, for each row that only the restore updated."""
         own, wanted = self.columns.get(table, {}), restored.columns.get(table, {})
         usual = frozenset[str]().union(*own.values())
         unusual = [columns - usual for key, columns in wanted.items() if not own.get(key) and columns - usual]
-        return unusual if usual and len(unusual) > FEW else []
+        return unusual if usual else []
 
 
 @dataclass
@@ -106,12 +111,13 @@ def list_later_rows(contents: Contents) -> Changes:
     return changes
 
 
-def list_later_files(paths: Mapping[FileGroup, Sequence[str]]) -> Changes:
-    return _of_files({group: each for group, each in paths.items() if group.moment == "application"})
-
-
 def find_file_changes(reference: ReferenceManifests, manifest: Path) -> Changes:
-    return _of_files(group_files(reference, manifest, math.inf, {}))
+    changes = list_file_changes(group_files(reference, manifest, math.inf, {}))
+    for backed_up, current in join_by_file([reference.before_last_backup, manifest]):
+        # A PID or lock file that the control has written again can have its old content by chance.
+        if backed_up and current and current.modified_at > backed_up.modified_at and is_transient(current.path):
+            changes.made[directory_digest(current.path), "updated"][current.path] = 1
+    return changes
 
 
 def find_row_changes(history: History, snapshot: Snapshot) -> Changes:
@@ -151,7 +157,7 @@ def _of_dropped_indexes(names: Iterable[str]) -> Changes:
     return changes
 
 
-def _of_files(paths: Mapping[FileGroup, Sequence[str]]) -> Changes:
+def list_file_changes(paths: Mapping[FileGroup, Sequence[str]]) -> Changes:
     changes = Changes()
     for group in paths:
         if kind := kind_of_change(group):

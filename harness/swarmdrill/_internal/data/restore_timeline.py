@@ -33,6 +33,7 @@ class Interval:
     application_started: bool = False
     application_stopped: bool = False
     follows_handover: bool = False
+    restore_worked: bool = False  # a step, or a program that one left running
 
     @property
     def moment(self) -> Moment:
@@ -65,6 +66,7 @@ class Timeline:
                 application_started=any(not each.started_services.isdisjoint(writers) for each in running),
                 application_stopped=any(not each.stopped_services.isdisjoint(writers) for each in running),
                 follows_handover=previous >= 0,
+                restore_worked=any(period.restore_worked for period in merged.values()),
             )
             intervals.append(interval)
             users.append(frozenset(name for each in running for name in each.services if name in writers))
@@ -99,6 +101,10 @@ class Timeline:
 
     def indexes_of(self, moment: Moment) -> list[int]:
         return [index for index, each in enumerate(self.intervals) if each.moment == moment]
+
+    def follow_restore_work(self, indexes: Collection[int]) -> bool:
+        """Return whether the restore's steps had done their last work before all these intervals began."""
+        return not any(interval.restore_worked for interval in self.intervals[min(indexes) :])
 
     def following(self, indexes: Collection[int]) -> list[int]:
         """Return the later intervals, which show what the application usually does."""

@@ -81,6 +81,8 @@ class RowChange:
     possible: int = 0  # the most that it may have written this once, by the server's statistics or as it started
     had_arrived: bool = False  # the restore had brought them back before that moment
     users: tuple[str, ...] = ()  # the services that ran while the rows arrived, and may have changed them
+    # They were updated after the restore's last work, and only in columns that the application was measured to update.
+    is_routine: bool = field(default=False, kw_only=True)
 
     @property
     def is_usual(self) -> bool:

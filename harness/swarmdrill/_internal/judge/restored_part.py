@@ -56,7 +56,7 @@ class RestoredPart:
 
     @cached_property
     def unexplained(self) -> list[LaterChange]:
-        """The changes that need a control: all but a few updates."""
+        """The changes that need a control: all but a few routine updates."""
         changes = _find_unexplained_rows(self.contents) if self.contents else _find_unexplained_files(self.files)
         return [each for each in changes if self.control or not each.is_usual]  # earlier recordings went by the rate
 
@@ -86,7 +86,8 @@ def _find_unexplained_rows(contents: Contents) -> Iterator[LaterChange]:
         updated = [each for each in changes if each.fault != "missing"]
         if deleted:
             yield _sum_up(table, "deleted", deleted)
-        if sum(each.count for each in updated) > allowed_updates:
+        are_routine = all(change.is_routine for change in updated)
+        if not are_routine or sum(change.count for change in updated) > allowed_updates:
             yield _sum_up(table, "updated", updated)
 
 
@@ -95,18 +96,29 @@ def _sum_up(table: TableDifference, kind: ChangeKind, changes: Sequence[RowChang
     return LaterChange(table.name, kind, count, max(table.expected, 1), is_usual=is_usual)
 
 
-def _find_unexplained_files(files: Sequence[FileGroup]) -> Iterator[LaterChange]:
+def group_unexplained_files(files: Sequence[FileGroup]) -> dict[tuple[str, ChangeKind], list[FileGroup]]:
+    """Return the files whose later changes need a control, by directory and kind of change.
+
+    The files that the application was measured to update are `busy`, and have no kind of change.
+    """
     by_area: dict[tuple[str, ChangeKind], list[FileGroup]] = defaultdict(list)
     for group in files:
         if group.moment == "application" and (kind := kind_of_change(group)):
             by_area[group.directory, kind].append(group)
     for (area, kind), groups in by_area.items():
-        count = sum(each.count for each in groups)
-        if kind != "updated" or count > FEW:
-            are_rotated = (each.replaced if each.content == "absent" else each.busy for each in groups)
-            is_rotation = kind == "deleted" and all(are_rotated)
-            is_usual = all(each.is_usual for each in groups) or (is_rotation and count <= FEW)
-            yield LaterChange(area, kind, count, is_rotation=is_rotation, is_usual=is_usual)
+        grown_logs = sum(group.count for group in groups if group.is_usual)  # no other update of a file is usual
+        if kind == "updated" and grown_logs <= FEW:
+            by_area[area, kind] = [group for group in groups if not group.is_usual]
+    return {key: groups for key, groups in by_area.items() if groups}
+
+
+def _find_unexplained_files(files: Sequence[FileGroup]) -> Iterator[LaterChange]:
+    for (area, kind), groups in group_unexplained_files(files).items():
+        count = sum(group.count for group in groups)
+        are_rotated = (group.replaced if group.content == "absent" else group.busy for group in groups)
+        is_rotation = kind == "deleted" and all(are_rotated)
+        is_usual = all(group.is_usual for group in groups) or (is_rotation and count <= FEW)
+        yield LaterChange(area, kind, count, is_rotation=is_rotation, is_usual=is_usual)
 
 
 def _are_rows_new(contents: Contents) -> bool:

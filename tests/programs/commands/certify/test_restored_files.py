@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmdrill._internal.data import nodes
-from swarmdrill._internal.data.control_changes import find_file_changes, list_later_files
+from swarmdrill._internal.data.control_changes import find_file_changes, list_file_changes
 from swarmdrill._internal.data.file_changes import list_grown_files
 from swarmdrill._internal.data.file_names import name_differing_files
 from swarmdrill._internal.data.manifests import ReferenceManifests
@@ -25,6 +25,7 @@ from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
+from swarmdrill._internal.judge.restored_part import group_unexplained_files
 
 WEB, PLACE = frozenset({"web"}), ("files", "node")
 RESTORE, BOTH, APPLICATION = Period(1, restore_worked=True), Period(1, WEB, restore_worked=True), Period(1, WEB)
@@ -67,10 +68,10 @@ def restore(tmp_path):
         record, scan = RestoreRecord(readings, final.period), nodes.Scan(copy, final.manifests[PLACE])
         paths = original.compare(scan, record)
         changes = find_file_changes(original.reference, scan_after(f"rm -rf *; {UNPACK}; {in_control}"))
-        control = Control(
-            (ControlPart("volume files", "node", ("files",), changes.compare_with(list_later_files(paths))),)
-        )
-        data = DataBaseline((Store("volume", "files", "", "files"),), (copy,), survived={})
+        unexplained = set().union(*group_unexplained_files([*paths]).values())
+        restored = list_file_changes({group: paths[group] for group in unexplained})
+        control = Control((ControlPart("volume files", "node", ("files",), changes.compare_with(restored)),))
+        data = DataBaseline((Store("volume", "files", "", "files"),), (copy,), survived={}, is_first_backup=True)
         now = Observation({}, data=DataState((replace(copy, files={"node": tuple(paths)}),), control=control))
         checkpoint = Checkpoint("restore", Baseline(Observation({}), data=data), now, (check_id(check_data),))
         reasons = [*checkpoint.assess().failures, *find_unproven_data([checkpoint]), *find_data_warnings([checkpoint])]
@@ -88,7 +89,7 @@ def restore(tmp_path):
 
 def test_deletions_and_write_and_rename_are_counted(restore):
     work = APPLICATION, "rm spool/[45]; echo z > new; mv new config; chmod 700 tmp"
-    result = restore((RESTORE, UNPACK), work, during_backup="rm spool/[123]", in_control="rm spool/[45]; chmod 700 tmp")
+    result = restore((RESTORE, UNPACK), work, during_backup="rm spool/[123]", in_control=work[1])
     assert (result.reasons, result.names) == ([], [])
     assert result.detail == "matching files: 5; 2 deleted afterwards; the application changed 1 afterwards"
 
@@ -103,11 +104,29 @@ def test_deletions_and_write_and_rename_are_counted(restore):
         ("rm spool/1", "rm spool/*", []),
         ("rm photos/*", "rm spool/*", ["data-discarded"]),
         (": > config", ":", ["data-discarded"]),
+        ("echo z > config", ":", ["data-discarded"]),
+        ("echo z > config", "echo y > config", []),
         ("rm -r *; echo z > config", "rm -r *; echo z > config", ["data-discarded"]),
     ],
 )
 def test_control_excuses_only_the_files_that_it_changed(restore, work, in_control, reasons):
     assert restore((RESTORE, UNPACK), (APPLICATION, work), in_control=in_control).reasons == reasons
+
+
+@pytest.mark.parametrize(
+    ("work", "in_control", "reasons"),
+    [
+        ("echo more >> app.log", ":", []),
+        ("echo more >> app.log; echo z > config", "echo more >> app.log", ["data-not-proven"]),
+        ("echo more >> app.log; echo z > config", "echo y > config", []),
+        ("echo 8 > app.pid", "sleep 0.02; echo 7 > app.pid", []),
+        ("echo 8 > app.pid", ":", ["data-discarded"]),
+        ("echo z > config", "sleep 0.02; echo a > config", ["data-discarded"]),
+    ],
+)
+def test_logs_and_pid_files_excuse_only_themselves(restore, work, in_control, reasons):
+    seed = "echo start > app.log; echo 7 > app.pid"
+    assert restore((RESTORE, UNPACK), (APPLICATION, work), seed=seed, in_control=in_control).reasons == reasons
 
 
 def test_only_the_files_that_the_control_kept_are_named(restore):
@@ -137,7 +156,8 @@ def test_what_the_application_does_not_explain(restore, steps, reason):
 @pytest.mark.parametrize(("arrival", "reasons"), [(BOTH, ["data-changed"]), (RESTORE, [])])
 def test_a_task_that_started_without_the_files_must_not_overwrite_them_as_it_stops(restore, arrival, reasons):
     stop = replace(APPLICATION, stopped_services=WEB)
-    assert restore((arrival, UNPACK), (stop, "echo defaults > config"), (APPLICATION, ":")).reasons == reasons
+    save = "echo defaults > config"
+    assert restore((arrival, UNPACK), (stop, save), (APPLICATION, ":"), in_control=save).reasons == reasons
 
 
 @pytest.mark.parametrize(
@@ -146,7 +166,8 @@ def test_a_task_that_started_without_the_files_must_not_overwrite_them_as_it_sto
 )
 def test_a_reading_between_the_last_write_and_the_stop_hides_nothing(restore, before, after, reasons):
     stop = replace(APPLICATION, stopped_services=WEB)
-    assert restore((BOTH, UNPACK), (APPLICATION, before), (stop, ":"), (APPLICATION, after)).reasons == reasons
+    steps = (BOTH, UNPACK), (APPLICATION, before), (stop, ":"), (APPLICATION, after)
+    assert restore(*steps, in_control="echo new > config").reasons == reasons
 
 
 def test_symbolic_link_is_called_a_link(restore):

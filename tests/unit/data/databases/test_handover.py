@@ -84,7 +84,7 @@ def differences(contents, **control):
 
 def test_changes_after_the_handover_are_the_applications(restore):
     contents = restore((RESTORE, orders()), (APPLICATION, orders(missing=600, changed=7)))
-    assert differences(contents, deleted=600) == {"changed_later": 607}
+    assert differences(contents, deleted=600, updated=7) == {"changed_later": 607}
     assert not part_of(contents).is_initialised_anew
 
 
@@ -140,7 +140,8 @@ def test_a_later_step_is_judged_again(restore, period, missing, deletes, fate):
         (orders(91), {"deleted": 80}, {"changed_later": 80, "lost": 11}),
         (orders(80), {"updated": 80}, {"lost": 80}),
         (orders(1), {}, {"lost": 1}),
-        (orders(changed=10), {}, {"changed_later": 10}),
+        (orders(changed=1), {}, {"lost": 1}),
+        (orders(changed=10), {"updated": 10}, {"changed_later": 10}),
         (orders(changed=11), {}, {"lost": 11}),
         (orders(changed=11), {"updated": 11}, {"changed_later": 11}),
     ],
@@ -187,7 +188,7 @@ def test_a_control_without_the_excluded_stores_excuses_updates_but_no_deletions(
     [
         (30, ["S-"], [], {"UNPROVEN": 30}),
         (30, ["--"], ["S-"], {"LOST": 30}),
-        (10, ["S-"], [], {}),
+        (1, ["S-"], [], {"UNPROVEN": 1}),
         (30, ["-T", "S-"], [], {}),
         (30, ["S-"], ["ST"], {}),
         (30, ["S-", None], [], {}),
@@ -213,6 +214,33 @@ def test_a_control_excuses_only_the_columns_that_it_changed(snapshot, blanked, r
     part = replace(part_of(contents), control=run.compare_with({PART.id: list_later_rows(contents)}))
     assert explain_doubt(part, []).endswith("but not in these columns: token") is ("UNPROVEN" in result)
     assert b"key0" not in TypeAdapter(type(contents)).dump_json(contents)
+
+
+@pytest.mark.parametrize(
+    ("periods", "updates", "is_sampled", "needs_control"),
+    [
+        pytest.param([APPLICATION, APPLICATION], ["s-"] * 10, True, False, id="a few in a measured column"),
+        pytest.param([APPLICATION, APPLICATION], ["s-"] * 11, True, True, id="more than a few"),
+        pytest.param([APPLICATION, APPLICATION], ["s-", "-t"], True, True, id="one in another column"),
+        pytest.param([APPLICATION, APPLICATION], ["st"], True, True, id="another column of the same row"),
+        pytest.param([APPLICATION, APPLICATION], ["s-"], False, True, id="outside the sample"),
+        pytest.param([BOTH, APPLICATION], ["s-"], True, True, id="during a step"),
+        pytest.param([APPLICATION, BOTH], ["s-"], True, True, id="before the last step"),
+    ],
+)
+def test_only_routine_updates_need_no_control(snapshot, periods, updates, is_sampled, needs_control):
+    def accounts(values=(), busy_row="--"):
+        """Each value has a character for `seen` and one for `token`."""
+        rows = list(enumerate([*values, *["--"] * (50 - len(values)), busy_row]))
+        taken = snapshot(rows)
+        sampled = rows if is_sampled else rows[1:]
+        table = taken.tables["table t"]
+        table.columns, table.samples = ["seen", "token"], {f"key{key}": a * 4 + b * 4 for key, (a, b) in sampled}
+        return taken
+
+    timeline = Timeline.of([RESTORE, *periods], [0, 1, 2], WEB, "erased")
+    history = History(None, (), (accounts(), accounts(busy_row="S-")), (accounts(), accounts(updates)), timeline)
+    assert bool(part_of(compare_contents(history, accounts(updates))).unexplained) is needs_control
 
 
 def test_hashes_of_keys_are_not_saved(restore):

@@ -23,19 +23,21 @@ from swarmdrill._internal.judge.restored_part import RestoredPart
     ("restored_version", "final_price", "expected"),
     [(2, 500, []), (0, 5, ["database-detail-lost"]), (0, 500, ["data-discarded", "database-detail-lost"])],
 )
-def test_later_changes_are_a_loss_only_if_the_version_was_lost(tmp_path, restored_version, final_price, expected):
-    def read(version, price, quick=False):
+def test_routine_updates_need_a_control_only_if_the_version_was_lost(tmp_path, restored_version, final_price, expected):
+    def read(version, price, quick=False, busy_price=0):
         path = tmp_path / uuid4().hex
         with closing(sqlite3.connect(":memory:")) as connection, path.open("wb") as records:
             connection.executescript(f"""PRAGMA user_version = {version}; CREATE TABLE t (id PRIMARY KEY, price);
-                INSERT INTO t VALUES (1, {price}), (2, 0), (3, 0)""")
+                INSERT INTO t VALUES (1, {price}), (2, 0), (3, {busy_price})""")
             collector = Collector(ReadRequest(Target("id", "sqlite"), contents=True, quick=quick), records)
             read_database(connection, collector, "database app.db")
         return Snapshot(collector.reading, path, "container", 0)
 
     intervals = (Interval(application_ran=False), Interval(follows_handover=True))
     restore = (read(restored_version, 5, quick=True),)
-    history = History(last_backup=(read(2, 5),), restore=restore, timeline=Timeline(intervals, "erased"))
+    history = History(
+        last_backup=(read(2, 5), read(2, 5, busy_price=1)), restore=restore, timeline=Timeline(intervals, "erased")
+    )
     contents = compare_contents(history, read(2, final_price))
     unchanged = Control((ControlPart("db", "", ()),))
     part = RestoredPart("db", "manager1", (), is_listed=True, is_back=True, contents=contents, control=unchanged)

@@ -10,7 +10,6 @@ from swarmdrill._internal.data.databases.object_comparison import compare_object
 from swarmdrill._internal.data.databases.row_changes import TableHistory
 from swarmdrill._internal.data.databases.row_counts import RowCounter, RowCounts
 from swarmdrill._internal.data.databases.row_details import (
-    compare_samples,
     count_short_lived_keys,
     find_changed_columns,
     telling_readings,
@@ -120,7 +119,6 @@ def _describe(table: TableHistory, matching_overall: Sequence[int]) -> TableDiff
     totals = Counter[str]()
     for each in changes:
         totals[each.fault] += each.count
-    handed_over, current = table.snapshots.readings[table.timeline.handover], table.snapshots.readings[-1]
     difference = TableDifference(
         table.name,
         table.counts.compared,
@@ -131,7 +129,7 @@ def _describe(table: TableHistory, matching_overall: Sequence[int]) -> TableDiff
         duplicated=totals["duplicated"],
         changes=changes,
         later_keys=table.list_later_keys(),
-        later_columns=compare_samples([*table.snapshots.window, handed_over], current, table.name),
+        later_columns=table.later_columns,
         was_drained=bool(totals["missing"]) and table.was_drained(totals["missing"]),
     )
     readings = telling_readings(difference, table.snapshots.readings)

@@ -4,12 +4,14 @@ from array import array
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 
 from swarmdrill._internal.data.databases.row_counts import RowCounter, RowCounts
+from swarmdrill._internal.data.databases.row_details import compare_samples
 from swarmdrill._internal.data.databases.snapshots import Snapshot
 from swarmdrill._internal.data.own_writes import count_own_writes
 from swarmdrill._internal.data.restore_timeline import Timeline
-from swarmdrill._internal.judge.database_model import EXTRA_ROWS, Activity, RowChange, RowFault
+from swarmdrill._internal.judge.database_model import EXTRA_ROWS, Activity, ColumnsByRow, RowChange, RowFault
 from swarmdrill._internal.judge.moments import Moment
 from swarmdrill._internal.judge.restored_part import FEW
 
@@ -21,6 +23,7 @@ _WRITES_BY_FAULT: dict[RowFault, tuple[Activity, ...]] = {
     "returned": ("deletes", "inserts"),
     "duplicated": ("inserts",),
 }
+_UPDATES: tuple[RowFault, ...] = ("changed", "outdated")
 # The most rows for which a write of an unmeasured rate is accepted. A server's statistics also count the restore's.
 MAX_OCCASIONAL_WRITES = 50
 
@@ -54,12 +57,30 @@ class TableHistory:
             had_arrived = fault not in EXTRA_ROWS and 0 < matching.index(max(matching)) < min(indexes)
             change = RowChange(fault, count, moment, had_arrived=had_arrived)
             if moment == "application":
-                change = replace(change, usual=self._usual(fault, indexes))
+                change = replace(change, usual=self._usual(fault, indexes), is_routine=self._is_routine(fault, indexes))
             elif moment == "before-handover":
                 usual = self._own_writes(fault, indexes, self.timeline.following(indexes))
                 users = tuple(sorted(self.timeline.users_in(indexes)))
                 change = replace(change, usual=usual, possible=self._written_at_start(fault, indexes), users=users)
             yield change
+
+    @cached_property
+    def later_columns(self) -> ColumnsByRow:
+        """The columns of the sampled rows that have changed since the handover."""
+        handed_over, current = self.snapshots.readings[self.timeline.handover], self.snapshots.readings[-1]
+        return compare_samples([*self.snapshots.window, handed_over], current, self.name)
+
+    def _is_routine(self, fault: RowFault, indexes: Collection[int]) -> bool:
+        """Return `RowChange.is_routine`. That needs the columns of every updated row, so each must be in the sample."""
+        if fault not in _UPDATES or not self.timeline.follow_restore_work(indexes):
+            return False
+        measured = set[str]()
+        for before, after in self.snapshots.undisturbed:
+            measured.update(*compare_samples([before], after, self.name).values())
+        updated_rows = [columns for columns in self.later_columns.values() if columns]
+        later_keys = self.list_later_keys()
+        are_all_sampled = len(updated_rows) >= sum(len(later_keys.get(update, ())) for update in _UPDATES)
+        return are_all_sampled and all(columns <= measured for columns in updated_rows)
 
     def _own_writes(self, fault: RowFault, exposure: Collection[int], later: Collection[int]) -> int:
         snapshots = self.snapshots

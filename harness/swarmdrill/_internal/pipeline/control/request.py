@@ -11,17 +11,17 @@ from itertools import dropwhile
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import join_messages, message, summarize_error
-from swarmdrill._internal.data.control_changes import Changes, ControlRun, list_later_files, list_later_rows
+from swarmdrill._internal.data.control_changes import Changes, ControlRun, list_file_changes, list_later_rows
 from swarmdrill._internal.data.restore_record import RestoreRecord
 from swarmdrill._internal.data.store_archives import LabCopy
 from swarmdrill._internal.data.tracker import DataTracker
 from swarmdrill._internal.judge.control_model import ChangeKind, Control, PartId
 from swarmdrill._internal.judge.data import list_restored_parts
-from swarmdrill._internal.judge.data_model import ON_SHARE, DataBaseline
+from swarmdrill._internal.judge.data_model import ON_SHARE, DataBaseline, FileGroup
 from swarmdrill._internal.judge.later_changes import list_excesses
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.judge.restored_part import RestoredPart
+from swarmdrill._internal.judge.restored_part import RestoredPart, group_unexplained_files
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.pipeline.control.experiment import Experiment
@@ -129,7 +129,8 @@ def _list_changes(part: RestoredPart, tracker: DataTracker) -> Changes:
     if part.contents:
         return list_later_rows(part.contents)
     paths = tracker.differing_paths.get(((part.stores[0], part.original_machine), part.machine), {})
-    return list_later_files({group: each for group, each in paths.items() if group in part.files})
+    unexplained = set[FileGroup]().union(*group_unexplained_files(part.files).values())
+    return list_file_changes({group: paths[group] for group in unexplained & paths.keys()})
 
 
 def _list_listed_parts(checkpoint: Checkpoint) -> list[RestoredPart]:
