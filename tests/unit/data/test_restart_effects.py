@@ -6,7 +6,7 @@ from itertools import count
 import pytest
 
 from swarmdrill._internal.agent.file_reads import MountReads
-from swarmdrill._internal.data.manifests import ReferenceManifests
+from swarmdrill._internal.data.manifests import Entry, ReferenceManifests
 from swarmdrill._internal.data.nodes import Scan
 from swarmdrill._internal.data.restart_effects import RestartedCopy, TaskReads
 from swarmdrill._internal.judge.data_model import NodeCopy
@@ -49,6 +49,7 @@ def find_effects(tmp_path):
         (WRITTEN_AT_STOP, ["earlier", "new"], {"updated"}),
         (WRITTEN_AT_STOP, [], {"overwritten"}),
         (SHRUNK_AT_STOP, [], {"destroyed"}),
+        (SHRUNK_AT_STOP, ["earlier"], {"overwritten"}),
         (WRITTEN_AT_START, [], {"updated"}),
         (EMPTIED_AT_START, [], {"deleted"}),
         (None, [], {"deleted"}),
@@ -67,15 +68,53 @@ def test_file_that_keeps_changing_is_not_destroyed_but_must_be_read(find_effects
     assert find_effects(SHRUNK_AT_STOP, readers=["new"], after_backup=WRITTEN_AT_START) == {"unread"}
 
 
-def test_pid_file_is_no_data(find_effects):
-    assert find_effects(None, readers=["new"], path="server.pid") == set()
+def test_pid_file_that_nothing_reads_may_be_removed(find_effects):
+    assert find_effects(None, path="server.pid") == set()
+
+
+@pytest.mark.parametrize("path", ["ledger.log", "logs/0001", "tmp/state"])
+def test_name_excuses_no_read(find_effects, path):
+    assert find_effects(readers=["new"], path=path) == {"unread"}
+    assert find_effects(WRITTEN_AT_STOP, readers=["new"], path=path) == {"unread", "destroyed"}
+
+
+def is_only_new(mounts, path, kind="file"):
+    return TaskReads.of(mounts, {"earlier"}).is_only_new(Entry("key", kind, "", "", 0, 0, 0, quoted_path=path))
+
+
+@pytest.mark.parametrize(
+    ("earlier", "listed", "path", "kind", "expected"),
+    [
+        ({}, "", "photo", "file", True),
+        ({}, "", "album", "directory", True),
+        ({}, "album", "album/photo", "file", True),
+        ({}, "cache", "album/photo", "file", False),
+        ({"listings": [""]}, "", "photo", "file", False),
+        ({"listings": ["album"]}, "", "photo", "file", True),
+        ({"paths": ["photo"]}, "", "photo", "file", False),
+        ({"paths": ["other"]}, "", "photo", "file", True),
+        ({"paths": ["album/photo"]}, "", "album", "directory", False),
+        ({"older_paths": ["photo"]}, "", "photo", "file", False),
+    ],
+)
+def test_listing_reads_the_names_in_a_directory(earlier, listed, path, kind, expected):
+    mounts = [
+        MountReads("earlier", "web", "data", **{"paths": [], **earlier}),
+        MountReads("new", "web", "data", [], listings=[listed]),
+    ]
+    assert is_only_new(mounts, path, kind) is expected
+
+
+def test_listing_a_file_is_not_loading_it():
+    mounts = [MountReads("earlier", "web", "data", [], listings=[""]), MountReads("new", "web", "data", ["state"])]
+    assert is_only_new(mounts, "state")
 
 
 def test_one_service_cannot_read_for_another():
     mounts = [MountReads("earlier", "web", "data", ["state"]), MountReads("new", "worker", "data", ["state"])]
-    assert TaskReads.of(mounts, {"earlier"}).only_new == {"state"}
+    assert is_only_new(mounts, "state")
 
 
 def test_task_that_started_after_the_file_arrived_had_its_chance_to_load_it():
     mounts = [MountReads("earlier", "web", "data", [], ["state"]), MountReads("new", "web", "data", ["state"])]
-    assert not TaskReads.of(mounts, {"earlier"}).only_new
+    assert not is_only_new(mounts, "state")

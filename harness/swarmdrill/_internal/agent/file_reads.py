@@ -1,4 +1,4 @@
-"""Carry out the `reads` command: report which files of some volumes and bind mounts each task reads.
+"""Carry out the `reads` command: report what each task reads and lists in some volumes and bind mounts.
 
 Only a container's first process and its descendants count. A health check or `docker exec` is not the application.
 """
@@ -9,6 +9,7 @@ import os
 import re
 import select
 import signal
+import stat
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, suppress
@@ -18,6 +19,7 @@ from pathlib import Path
 
 from . import linux
 from .containers import Container, container_records, running_containers
+from .owner_fixes import only_fixes_owners
 from .processes import Process
 
 _CONTAINER_ID = re.compile("[0-9a-f]{64}")
@@ -42,6 +44,7 @@ class MountReads:
     source: str
     paths: list[str]
     older_paths: list[str] = field(default_factory=list)  # they were in place when this earlier task started
+    listings: list[str] = field(default_factory=list)  # the directories that it has listed
 
 
 @dataclass
@@ -83,7 +86,9 @@ class _Task:
     def __init__(self, container: Container, sources: list[str]) -> None:
         self.container = container
         self.ctime_by_path: dict[str, int] = {}  # at the last read, by the path in the container
+        self.directories: set[str] = set()  # those of these paths that were listed
         self.older_paths: set[str] = set()
+        self._fixes_owners: dict[tuple[int, int, str], bool] = {}  # by a process's id, start and program
         with container.entered():
             self.sources = {os.path.realpath(place): source for place, source in container.mounts.items()}
         self.places = [place for place, source in self.sources.items() if source in sources]
@@ -92,6 +97,21 @@ class _Task:
     def started_at(self) -> float:
         seconds, _, fraction = self.container.started_at.rstrip("Z").partition(".")
         return datetime.fromisoformat(f"{seconds}+00:00").timestamp() + float(f"0.{fraction}")
+
+    def note_read(self, event: linux.FileEvent) -> None:
+        path, status = Process(os.getpid()).link(f"fd/{event.file}"), os.fstat(event.file)
+        if stat.S_ISDIR(status.st_mode):
+            if self._only_fixes_owners(Process(event.thread)):
+                return
+            self.directories.add(path)
+        self.ctime_by_path[path] = status.st_ctime_ns
+
+    def _only_fixes_owners(self, lister: Process) -> bool:
+        """Examine each program once, since it may list many directories."""
+        key = lister.pid, lister.started, lister.name
+        if key not in self._fixes_owners:
+            self._fixes_owners[key] = only_fixes_owners(lister)
+        return self._fixes_owners[key]
 
     def note_mapped_files(self) -> None:
         """Add the files that it reads through memory, which causes no event."""
@@ -102,9 +122,11 @@ class _Task:
 
     def list_reads(self) -> Iterator[MountReads]:
         for place in self.places:
-            paths = self._relative_to(place, list(self.ctime_by_path))
+            paths = self._relative_to(place, list(self.ctime_by_path.keys() - self.directories))
+            listings = self._relative_to(place, list(self.ctime_by_path.keys() & self.directories))
             older_paths = self._relative_to(place, list(self.older_paths))
-            yield MountReads(self.container.id, self.container.service, self.sources[place], paths, older_paths)
+            source = self.sources[place]
+            yield MountReads(self.container.id, self.container.service, source, paths, older_paths, listings)
 
     def _relative_to(self, place: str, paths: list[str]) -> list[str]:
         inside = (path for path in paths if f"{path}/".startswith(f"{place}/"))
@@ -156,8 +178,7 @@ class _Log:
         for event in self._events.take():
             with suppress(OSError, ValueError):  # the task has ended
                 if task := self._find_task(Process(event.thread)):
-                    path = Process(os.getpid()).link(f"fd/{event.file}")
-                    task.ctime_by_path[path] = os.fstat(event.file).st_ctime_ns
+                    task.note_read(event)
             self._events.release(event)
 
     def _list_reads(self) -> list[MountReads]:
@@ -177,7 +198,7 @@ class _ArrivalLog(_Log):
         for task in self._add_running_tasks():
             with suppress(OSError), task.container.entered():
                 for place in task.places:
-                    self._events.subscribe_to_mount(place, linux.ACCESS)
+                    self._events.subscribe_to_mount(place, linux.ACCESS | linux.ON_DIRECTORY)
 
     def handle_events(self) -> None:
         self._note_reads()
@@ -201,28 +222,34 @@ class _CompleteLog(_Log):
     def __init__(self, request: ReadsRequest, events: linux.FileEvents, cleanup: ExitStack) -> None:
         super().__init__(request, events)
         self._roots: set[tuple[int, int]] = set()  # the device and inode of each mount
-        for task in self._add_running_tasks():
-            task.note_mapped_files()
+        # All directories are listed first, because this process would wait for itself in one that it has subscribed to.
+        directories_by_task = {task: self._survey(task) for task in self._add_running_tasks()}
+        for task, directories in directories_by_task.items():
             with task.container.entered():
                 for place in task.places:
                     # The subscriptions would end if Docker unmounted a share between two tasks.
                     status = os.fstat(cleanup.enter_context(linux.descriptor(place)))
                     self._roots.add((status.st_dev, status.st_ino))
-                    self._subscribe(task, place)
+                for directory in directories:
+                    with suppress(FileNotFoundError):
+                        events.subscribe(directory, linux.BEFORE_ACCESS | linux.ON_CHILDREN | linux.ON_DIRECTORY)
 
-    def _subscribe(self, task: _Task, place: str) -> None:
-        directories, files = [place], [place]  # a file can be mounted by itself
-        for directory, subdirectories, names in os.walk(place):
-            directories += [f"{directory}/{name}" for name in subdirectories if not Path(directory, name).is_symlink()]
-            files += [f"{directory}/{name}" for name in names]
-        for directory in directories:
-            with suppress(FileNotFoundError):
-                self._events.subscribe(directory, linux.BEFORE_ACCESS | linux.ON_CHILDREN)
-        started_at = task.started_at
-        for path in files:
-            with suppress(FileNotFoundError):
-                if os.lstat(path).st_ctime < started_at:
-                    task.older_paths.add(path)
+    def _survey(self, task: _Task) -> list[str]:
+        """Note the files that a running task has mapped or started with, and return the directories of its mounts."""
+        task.note_mapped_files()
+        directories, started_at = [*task.places], task.started_at  # a file can be mounted by itself
+        with task.container.entered():
+            for place in task.places:
+                paths = [place]
+                for directory, subdirectories, names in os.walk(place):
+                    below = [f"{directory}/{name}" for name in subdirectories]
+                    directories += [path for path in below if not Path(path).is_symlink()]
+                    paths += below + [f"{directory}/{name}" for name in names]
+                for path in paths:
+                    with suppress(FileNotFoundError):
+                        if os.lstat(path).st_ctime < started_at:
+                            task.older_paths.add(path)
+        return directories
 
     def handle_events(self) -> None:
         self._note_reads()

@@ -1,7 +1,8 @@
 """Compare a store's restored files just before and just after a restart of its tasks, beside what those read."""
 
+import posixpath
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -23,23 +24,54 @@ class RestartEffects:
     has_lost_marker: bool = False
 
 
+@dataclass
+class _Seen:
+    """What the earlier or the new tasks of one service have seen of a copy."""
+
+    paths: set[str] = field(default_factory=set)  # those that they read or started with, and the directories above
+    listings: set[str] = field(default_factory=set)
+
+    def add(self, mount: MountReads) -> None:
+        self.listings.update(mount.listings)
+        for path in (*mount.paths, *mount.older_paths, *mount.listings):
+            ancestor = path
+            while ancestor not in self.paths:
+                self.paths.add(ancestor)
+                ancestor = posixpath.dirname(ancestor)
+
+    def knows(self, path: str) -> bool:
+        return path in self.paths or posixpath.dirname(path) in self.listings
+
+
 @dataclass(frozen=True)
 class TaskReads:
-    """The paths that the tasks of one copy read."""
+    """What the tasks of one copy read. For the earlier tasks, that is since the files arrived."""
 
-    earlier: frozenset[str]  # by any earlier task, since the files arrived
-    new: frozenset[str]  # by any new task
-    only_new: frozenset[str]  # by a service's new task, and by none of its earlier ones
+    services: Sequence[tuple[_Seen, _Seen]]  # each one's earlier and new tasks
 
     @classmethod
     def of(cls, mounts: Iterable[MountReads], earlier_ids: Collection[str]) -> TaskReads:
-        earlier, new = defaultdict[str, set[str]](set), defaultdict[str, set[str]](set)  # by service
+        by_service = defaultdict[str, tuple[_Seen, _Seen]](lambda: (_Seen(), _Seen()))
         for mount in mounts:
-            paths = earlier if mount.container in earlier_ids else new
-            paths[mount.service].update(mount.paths, mount.older_paths)
-        only_new = (paths - earlier[service] for service, paths in new.items())
-        nothing = frozenset[str]()
-        return cls(nothing.union(*earlier.values()), nothing.union(*new.values()), nothing.union(*only_new))
+            earlier, new = by_service[mount.service]
+            (earlier if mount.container in earlier_ids else new).add(mount)
+        return cls([*by_service.values()])
+
+    def was_read_earlier(self, path: str) -> bool:
+        return any(path in earlier.paths for earlier, _ in self.services)
+
+    def was_read_anew(self, path: str) -> bool:
+        return any(path in new.paths for _, new in self.services)
+
+    def is_only_new(self, entry: Entry) -> bool:
+        """Return whether a service's new task read it or found it in a listing, and none of its earlier ones did."""
+        path = entry.path
+        for earlier, new in self.services:
+            if entry.kind == "file" and path in new.paths and path not in earlier.paths:
+                return True
+            if path and posixpath.dirname(path) in new.listings and not earlier.knows(path):
+                return True
+        return False
 
 
 @dataclass(frozen=True)
@@ -56,20 +88,20 @@ class RestartedCopy:
             if before.kind == "marker":
                 effects.has_lost_marker = after is None
                 continue
-            if before.path in reads.only_new:
+            if reads.is_only_new(before):
                 effects.unread.append(before.path)
-            if is_steady and (not after or after.checksum != before.checksum):
+            # A task may replace its logs, lock files and PID files, unless its successor loads them.
+            is_data = before.kind == "file" and (not is_transient(before.path) or reads.was_read_anew(before.path))
+            if is_data and is_steady and (not after or after.checksum != before.checksum):
                 self._select_list(effects, before, after, reads).append(before.path)
         return effects
 
     def _list_restored_files(self) -> Iterator[tuple[Entry, Entry | None, bool]]:
-        """Yield each file that the restore changed, before and after the restart, and whether it was at rest."""
+        """Yield each entry that the restore changed, before and after the restart, and whether it was at rest."""
         backups = [self.reference.before_last_backup, *self.reference.later_scans]
         rows = join_by_file([self.before_restore, self.before.manifest, self.after.manifest, *backups])
         for unrestored, before, after, backed_up, *later in rows:
-            if not backed_up or not before or before.kind == "directory":
-                continue
-            if is_transient(before.path) or (before.role and not self.counts_database_files):
+            if not backed_up or not before or (before.role and not self.counts_database_files):
                 continue
             # The earlier task started with this content, such as its image's default, or the disaster spared it.
             if unrestored and unrestored.checksum == before.checksum == backed_up.checksum:
@@ -81,8 +113,10 @@ class RestartedCopy:
         if not after:
             return effects.deleted
         is_earlier_tasks_write = max(after.times) < self.after.started_at
-        if is_earlier_tasks_write and before.path not in reads.earlier:
+        has_shrunk = after.size < before.size / 2
+        if is_earlier_tasks_write and not reads.was_read_earlier(before.path):
             # A task may also leave a note as it stops, which has about the same size each time and which nothing reads.
-            is_data = before.path in reads.new or after.size < before.size / 2
-            return effects.destroyed if is_data else effects.overwritten
+            return effects.destroyed if reads.was_read_anew(before.path) or has_shrunk else effects.overwritten
+        if is_earlier_tasks_write and has_shrunk and after.size:  # it may have served the file without loading it
+            return effects.overwritten
         return effects.updated if after.size else effects.deleted

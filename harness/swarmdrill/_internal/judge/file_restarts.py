@@ -24,9 +24,9 @@ class FileRestart:
     machine: str  # the copy's location
     error: Text = ""  # why a new task failed
     problem: Text = ""  # why the experiment was impossible, or may have missed something
-    unread: int = 0  # a new task read them, and the earlier one had not
-    overwritten: int = 0  # the earlier task wrote over them without having read them
-    destroyed: int = 0  # likewise, and a new task then loaded them, or they lost most of their size
+    unread: int = 0  # a new task read or listed them, and the earlier one had not
+    overwritten: int = 0  # the earlier task wrote over them without having read them, or shrank them
+    destroyed: int = 0  # it had not read them, and a new task then loaded them or they lost most of their size
     deleted: int = 0  # or emptied
     updated: int = 0  # any other change
     has_lost_marker: bool = False
@@ -63,7 +63,7 @@ def explain_restart_doubt(restart: FileRestart) -> Message | None:
     """Return why a restart that did not fail leaves the files not proven; None if they are back."""
     if restart.unread:
         return message(
-            "When the lab restarted it, the new task read files that the earlier one never had: {number}",
+            "When the lab restarted it, the new task read or listed files that the earlier one never had: {number}",
             number=restart.unread,
         )
     if restart.deleted or restart.overwritten or restart.updated > FEW:

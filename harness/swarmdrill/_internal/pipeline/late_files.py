@@ -1,7 +1,7 @@
 """Restart the tasks under which files arrived, if nothing else shows that the application uses those files.
 
 A task that reads its files on demand behaves like its successor. One that loaded them as it started has stale data in
-memory: it may write that back as it stops, and its successor reads files that it never did.
+memory: it may write that back as it stops, and its successor reads or lists files that it never did.
 The result joins the restore's checkpoint, where `judge.file_restarts` checks it.
 """
 
