@@ -16,7 +16,7 @@ from typing import NamedTuple
 from urllib.parse import unquote
 
 from swarmdrill._internal.data.store_use import StoreUse
-from swarmdrill._internal.judge.data_model import Content, FileGroup
+from swarmdrill._internal.judge.data_model import Content, FileGroup, FileTime
 from swarmdrill._internal.judge.moments import Moment
 
 # A file has shrunk only if it lost more than this. PID and status files vary by less.
@@ -201,7 +201,11 @@ def group_files(
             was_spared = after_damage is not None and after_damage.checksum == backed_up.checksum
             # An empty file, or one that the restarted application wrote, says nothing about the backup's age.
             is_restored = backed_up.size > 0 and not was_spared and not group.rewritten
+            # A mount of one file is restored in place, and has no other file that could be older.
+            is_restored = is_restored or (reference.use.stamp is not None and not was_spared)
             group = _regroup(group, newest=is_new and is_restored)
+        if current and reference.use.stamp is not None:
+            group = replace(group, time=_compare_time(current, reference.use.stamp))
         if not current and backed_up.kind == "file" and backed_up.family:
             absent_by_family[backed_up.family, group].append(backed_up)
         else:
@@ -211,6 +215,12 @@ def group_files(
         for entry in entries:
             add(replace(group, replaced=added_by_family[family] >= len(entries)), entry)
     return {replace(group, count=count, size=example_sizes[group]): paths[group] for group, count in counts.items()}
+
+
+def _compare_time(current: Entry, stamp: float) -> FileTime:
+    if current.modified_at == stamp:
+        return "same"
+    return "older" if current.modified_at < stamp else "newer"
 
 
 def _is_from_previous_backup(current: Entry, previous_backup: Entry | None, tasks_created_at: float) -> bool:

@@ -28,6 +28,7 @@ class StoreUse:
     directory: str = ""  # that server's data directory, with a final slash; empty for the whole store
     is_partial: bool = False  # a task or a node could not be read
     deleted_names: frozenset[str] = frozenset()  # the base names of deleted files that its tasks still hold open
+    stamp: float | None = None  # the modification time that this scan gave a mount of one file, in place of a marker
 
     @classmethod
     def parse(cls, text: str) -> StoreUse:
@@ -40,7 +41,8 @@ class StoreUse:
         found = ((each, directory) for each in running for path in paths for directory in _data_directories(each, path))
         server, directory = next(found, (None, ""))
         deleted = frozenset(details.get("deleted", ()))
-        return cls(details["time"], frozenset(paths), details["ignored"], server, directory, deleted_names=deleted)
+        use = cls(details["time"], frozenset(paths), details["ignored"], server, directory, deleted_names=deleted)
+        return replace(use, stamp=details.get("stamp"))
 
     def with_task(self, task: StoreUse) -> StoreUse:
         """Add what a node sees of one task that uses this store on a share."""

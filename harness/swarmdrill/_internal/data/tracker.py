@@ -31,6 +31,7 @@ from swarmdrill._internal.data.file_changes import list_grown_files
 from swarmdrill._internal.data.file_names import name_differing_files, name_left_files
 from swarmdrill._internal.data.handover.readings import DataReader
 from swarmdrill._internal.data.handover.watch import RestoreWatch
+from swarmdrill._internal.data.hidden_files import was_restored_without_hidden_files
 from swarmdrill._internal.data.inventory import require_listed_stores, take_inventory
 from swarmdrill._internal.data.layouts import find_layout, find_sqlite_doubt
 from swarmdrill._internal.data.locations import holder_of
@@ -100,6 +101,7 @@ class DataTracker:
         self.databases = DatabaseTracker(declared, directory.with_name("databases"))
         self.notes: list[Message] = []  # set by `before_restore`
         self.lab_copy: LabCopy | None = None  # since the last backup
+        self.has_opened_only_last_backup: Callable[[], bool] | None = None  # set while a restore is watched for that
         self._reading_seconds = 0.0
         self._declared = declared
         self._provisioned = ProvisionedFiles()
@@ -560,7 +562,9 @@ class DataTracker:
             databases = self._restored.add_missed_files(databases, scans, record)
             watch = self._restored.watch
             delays = tuple(watch.describe_delays())
-            return DataState(copies, queries, databases, tuple(watch.unwatched), delays=delays, control=Control())
+            state = DataState(copies, queries, databases, tuple(watch.unwatched), delays=delays, control=Control())
+            opened_only_last_backup = bool(self.has_opened_only_last_backup and self.has_opened_only_last_backup())
+            return replace(state, opened_only_last_backup=opened_only_last_backup)
 
     def _scan(self, cluster: Cluster, also_mark: Collection[_Place] | None = None) -> None:
         """List each copy's files into `_latest_scans`, after deleting manifests that no comparison needs.
@@ -580,6 +584,7 @@ class DataTracker:
     def _compare_copy(self, scan: Scan, record: RestoreRecord | None = None) -> NodeCopy:
         """Compare a scanned copy with each original. Set `late` if its data arrived after its tasks had started."""
         layouts = {}
+        lacks_hidden_files = False
         files = {}  # by the node of the original, because a restore may move the data to any node
         for original in self.list_originals() if scan.manifest else ():
             store, node = original.copy.store, original.copy.machine
@@ -587,6 +592,8 @@ class DataTracker:
                 self.differing_paths[(store, node), scan.copy.machine] = paths = original.compare(scan, record)
                 files[node] = tuple(paths)
                 layouts[node] = find_layout(original.reference, scan)
+                if record and any(group.kind == "marker" and group.content != "same" for group in paths):
+                    lacks_hidden_files |= was_restored_without_hidden_files(original.reference, scan, record)
         # Data is late if a container that uses it predates the restore, or started before the marker was restored.
         has_unrestarted_task = bool(scan.owner_ids & self._containers_before_restore)
         is_late = has_unrestarted_task or summarize_manifest(scan.manifest).marker_created_at >= scan.started_at
@@ -596,6 +603,7 @@ class DataTracker:
             scan.copy,
             files=files,
             layouts=layouts,
+            lacks_hidden_files=lacks_hidden_files,
             left_files=self._count_left_files(scan, record),
             late=scan.copy.late or is_late,
             sqlite_doubt=find_sqlite_doubt(scan, sqlite_names, is_late=scan.copy.late or is_late),

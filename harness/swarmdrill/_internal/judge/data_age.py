@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.data import copies_in_use, is_age_known
-from swarmdrill._internal.judge.data_model import NodeCopy, Store
+from swarmdrill._internal.judge.data_model import FileGroup, NodeCopy, Store
 from swarmdrill._internal.judge.database_writes import has_writer_tables
 from swarmdrill._internal.judge.databases import DatabaseComparison, compare_databases
 from swarmdrill._internal.judge.observation import Baseline, Observation
@@ -35,22 +35,28 @@ def is_store_age_unknown(store: Store, baseline: Baseline, now: Observation) -> 
             continue
         if any(_shows_age(comparison, baseline, now) for comparison in databases):
             continue
-        if _needs_own_evidence(store, original, databases, baseline):
+        if not _is_single_file_dated(groups, now) and _needs_own_evidence(store, original, databases, baseline):
             return True
     return False
+
+
+def _is_single_file_dated(groups: Sequence[FileGroup], now: Observation) -> bool:
+    """Return whether a mount of one file has the time that the lab gave it, or else can only be from the last backup.
+
+    An older time may be that of a stale copy inside the last backup.
+    """
+    times = {group.time for group in groups}
+    return "same" in times or ("newer" in times and now.data is not None and now.data.opened_only_last_backup)
 
 
 def _needs_own_evidence(
     store: Store, original: NodeCopy, databases: Sequence[DatabaseComparison], baseline: Baseline
 ) -> bool:
-    """Return whether this copy must show its age. One that the lab cannot mark goes with the rest of the backup."""
+    """Return whether this copy must show its age. A nested anonymous volume goes with the store around it."""
     if store.policy == "query":
         services = {query.service for query in baseline.data.queries.values() if query.covers(store)}
         return not original.services or bool(services.intersection(original.services)) or not services
-    if databases:
-        return True
-    # What remains without a marker is a nested anonymous volume, or a bind mount of a single file.
-    return store.policy == "files" and not store.inside and (store.is_implied or baseline.data.ignores_marker)
+    return bool(databases) or (store.policy == "files" and not store.inside)
 
 
 def _list_databases(store: Store, original: NodeCopy, baseline: Baseline, now: Observation) -> list[DatabaseComparison]:

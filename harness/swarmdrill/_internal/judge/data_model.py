@@ -31,6 +31,8 @@ Layout = Literal["same", "snapshot", "old-snapshot", "new-set", "unopened", "unr
 # Why the application may not use a restored SQLite file. `replaced`: a task still holds its deleted predecessor open.
 # `unopened`: it arrived after the tasks had started, and none holds it open.
 SqliteDoubt = Literal["", "replaced", "unopened"]
+# How the modification time of a mount of one file compares with the one that the lab set before the last backup.
+FileTime = Literal["", "same", "older", "newer"]
 
 
 @dataclass(frozen=True)
@@ -119,6 +121,7 @@ class FileGroup:
     # For files that keep changing: whether they came back as the lab saw them at the end of the last backup. None for
     # other files, for those that need no comparison, such as logs, and in the recordings of earlier versions.
     matches_backup_end: bool | None = None
+    time: FileTime = field(default="", kw_only=True)  # empty for the files of a directory
 
 
 @dataclass(frozen=True)
@@ -142,6 +145,8 @@ class NodeCopy:
     readers: tuple[str, ...] = ()  # the `services` that mount it read-only
     left_files: int = 0  # the disaster added them, and the restore has not removed them
     sqlite_doubt: SqliteDoubt = ""
+    # The restore put files back, but not the marker, nor any other dot file beside it.
+    lacks_hidden_files: bool = field(default=False, kw_only=True)
 
     def layout_of(self, original: NodeCopy) -> Layout:
         return self.layouts.get(original.machine, "same")
@@ -178,6 +183,8 @@ class DataState:
     unwatched: tuple[str, ...] = ()  # the machines on which the data could not be read before tasks started
     delays: tuple[Text, ...] = field(default=(), kw_only=True)  # an assumption for each task held for its server
     control: Control | None = field(default=None, kw_only=True)  # None before a restore, and in earlier versions
+    # The restore opened a file that the last backup wrote, and none of an earlier one. Watched only if that can matter.
+    opened_only_last_backup: bool = field(default=False, kw_only=True)
 
 
 @dataclass(frozen=True)

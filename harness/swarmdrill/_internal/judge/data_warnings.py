@@ -4,7 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.addresses import find_address_warnings
-from swarmdrill._internal.judge.data import list_restored_parts
+from swarmdrill._internal.judge.data import compare_store, copies_in_use, list_restored_parts
+from swarmdrill._internal.judge.data_model import MARKER_FILE
 from swarmdrill._internal.judge.database_objects import find_warnings
 from swarmdrill._internal.judge.databases import compare_databases
 from swarmdrill._internal.judge.later_changes import find_discarded_data
@@ -22,6 +23,7 @@ def find_data_warnings(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
         parts = list_restored_parts(checkpoint.baseline, checkpoint.observation)
         yield from (each for part in parts if not part.is_listed for each in find_discarded_data(part, parts))
         yield from _find_database_warnings(checkpoint)
+        yield from _find_skipped_hidden_files(checkpoint)
 
 
 def find_failed_traffic(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
@@ -29,6 +31,20 @@ def find_failed_traffic(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
     for step, why in {step: why for each in checkpoints for step, why in each.failed_traffic.items()}.items():
         text = message("{step} worked before the disaster, but not after the restore: {why}", step=step, why=why)
         yield Reason(Cause.TRAFFIC_FAILED, text, evidence=(text,), subject=step)
+
+
+def _find_skipped_hidden_files(checkpoint: Checkpoint) -> Iterator[Reason]:
+    """Warn of each store that is back without its marker. For one that is damaged, the failure says more."""
+    baseline, now = checkpoint.baseline, checkpoint.observation
+    for store in () if baseline.data.ignores_marker else baseline.data.stores:
+        lacks_hidden_files = any(copy.lacks_hidden_files for _, _, copy in copies_in_use(store, baseline, now))
+        if lacks_hidden_files and not any(isinstance(result, Reason) for result in compare_store(store, baseline, now)):
+            text = message(
+                "{store} came back without the drill's hidden file {marker}, so the backup may skip all dot files",
+                store=str(store),
+                marker=MARKER_FILE,
+            )
+            yield Reason(Cause.HIDDEN_FILES_SKIPPED, text, evidence=(text,), subject=str(store))
 
 
 def _find_database_warnings(checkpoint: Checkpoint) -> Iterator[Reason]:
