@@ -61,7 +61,7 @@ def test_first_backup_that_hangs_ends_the_whole_drill(product: Product) -> None:
     drill["data"]["seed"] = [UPLOAD]
     drill["backup"][0] |= {"run": "docker service scale --detach site_web=0; sleep 600", "timeout": 15}
     drill["disasters"].append("data-damaged")
-    certificate = certify(product, drill, "-n1", exit_code=1)
+    certificate = certify(product, drill, "--side-by-side=1", exit_code=1)
     assert reasons(certificate).keys() - {"task-killed"} == {"step-timed-out", "procedure-changed-the-swarm"}
     (result,) = certificate["disasters"]
     assert [step["phase"] for step in result["steps"]] == ["backup"]
