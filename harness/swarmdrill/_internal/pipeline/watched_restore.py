@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from swarmdrill._internal.data.handover.watch import RestoreWatch, watching_restore
 from swarmdrill._internal.data.tracker import DataTracker
 from swarmdrill._internal.execution.steps import StepRun
+from swarmdrill._internal.pipeline.backup_opens import watching_backup_opens
 from swarmdrill._internal.pipeline.context import DrillContext
 
 
@@ -46,7 +47,8 @@ def watched_restore(context: DrillContext, trackers: Sequence[DataTracker]) -> I
         yield WatchedRestore(context)
         return
     sees_steps = context.request.python_procedure is None
-    with watching_restore(reader, context.roles.all_machines, sees_steps=sees_steps) as watch:
+    machines = context.roles.all_machines
+    with watching_backup_opens(context), watching_restore(reader, machines, sees_steps=sees_steps) as watch:
         for each in trackers:
             each.follow(watch)
         yield WatchedRestore(context, watch)
