@@ -148,6 +148,6 @@ def _describe_remaining_task(machine: Machine, *, has_leader: bool) -> Message:
         own = [container for container in containers if _is_own_service(container["Labels"][_SERVICE_LABEL])]
         if abandoned := [container["Id"] for container in own if not has_leader or container["State"] == "exited"]:
             machine.engine.docker("rm", "--force", *abandoned, why=why)
-    except DaemonError:  # Docker is stopped, and its tasks with it
+    except DaemonError, LabBroken:  # Docker or the machine is down, and its tasks with it
         return NO_MESSAGE
     return message("it is still running") if own else NO_MESSAGE
