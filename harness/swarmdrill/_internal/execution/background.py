@@ -26,6 +26,7 @@ _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
 # Step files are in memory, to survive a full disk. Watcher files and a copy of each exit status are on disk,
 # to survive a reboot.
 _MEMORY_DIR, _DISK_DIR = "/run/swarmdrill", "/var/lib/swarmdrill"
+TERMINAL_PROGRAM = f"{_DISK_DIR}/run-in-terminal"
 # A link here starts a unit at boot. `systemctl enable` would make the user's `systemctl` warn of changed units.
 _WANTS_DIR = "/etc/systemd/system/multi-user.target.wants"
 _RESERVED_LOG_SIZE = "1MiB"  # allocated in advance for a watcher's log, in case the disk fills up
@@ -38,10 +39,14 @@ _step_numbers = count(1)
 
 
 def install_units(machine: Machine) -> None:
-    """Install the templates. systemd reads one whenever it starts a new instance, so it needs no reload."""
+    """Install the templates and the terminal. systemd reads a template for each new instance, so it needs no reload."""
     for name in _UNITS:
         machine.shell.quietly(f"cat > /etc/systemd/system/{name}", (_SCRIPTS / name).read_text(encoding="utf-8"))
-    machine.shell.quietly(f"mkdir -p {_WANTS_DIR}; install -d -m 0700 {_DISK_DIR}")
+    machine.shell.quietly(
+        f"set -e; mkdir -p {_WANTS_DIR}; install -d -m 0700 {_DISK_DIR}; "
+        f"cat > {TERMINAL_PROGRAM}; chmod +x {TERMINAL_PROGRAM}",
+        (_SCRIPTS / "run-in-terminal").read_text(encoding="utf-8"),
+    )
 
 
 def next_step_name() -> str:
