@@ -68,6 +68,11 @@ _QUOTED_ENV_LINE = re.compile(
     r"(?<=invalid utf8 bytes at line )(\d+: )\[[\d ]*\]?"
     r"|(?<=variable ')().*(?=' (?:contains|has) white ?spaces)|(?<=no variable name on line ')().*(?=')"
 )
+# bash repeats a command after a syntax error, and each command of a pipeline that a signal has ended.
+_REPEATED_COMMAND = re.compile(
+    r"(?m)(: line \d+: (?=`.*'\r?$)|: line \d+: +\d+ [A-Z][\w /]*?(?:  +|(?= \(core dumped))(?=\S)"
+    r"|^ +\d+ [A-Z][\w /]*? +(?:\(core dumped\) )?\| )[^\r\n]*"
+)
 
 
 def redact(text: str) -> str:
@@ -80,7 +85,7 @@ def mask_output(output: str) -> str:
 
     A password can be an ordinary word, such as one that a check looks for. So checks read the original.
     """
-    return mask_passwords(mask_values(output))
+    return _REPEATED_COMMAND.sub(rf"\1{MARKER}", mask_passwords(mask_values(output)))
 
 
 def mask_values(text: str) -> str:

@@ -1,4 +1,4 @@
-"""Run a drill's data steps, custom disaster steps and queries. They may reveal data, so no text or output is recorded.
+"""Run a drill's data steps, custom disaster steps and queries. They may reveal data, so no output is recorded.
 
 A query is a command in a service's container whose output must survive a restore. A store is a volume or bind mount.
 `declared` is the `data:` section of drill.yaml, with the services and stores that it names. Its `seed` steps create the
@@ -23,7 +23,7 @@ from swarmdrill._internal.execution import servers
 from swarmdrill._internal.execution.error_lines import quote_output
 from swarmdrill._internal.execution.health import require_healthy_lab
 from swarmdrill._internal.execution.roles import MachineRoles
-from swarmdrill._internal.execution.steps import StepRun, StepRunner, exec_options, require_steps_succeeded
+from swarmdrill._internal.execution.steps import StepRun, StepRunner, exec_options, require_steps_succeeded, title_of
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.data_model import ANY_SLOT, QueryResult, Store
 from swarmdrill._internal.judge.partial_losses import apply_acceptance
@@ -80,7 +80,7 @@ def _try_change(declared: DeclaredData, roles: MachineRoles, backup_number: int)
                 )
                 text = message(
                     "{step} worked before the disaster, but not after the restore: {why}",
-                    step=run.step.name or "",
+                    step=title_of(run.step),
                     why=why,
                 )
                 return [Reason(Cause.CHANGE_FAILED, text, run.machine, evidence=(text,))]
@@ -112,10 +112,9 @@ def _run_each_step(
             machines = task.machine
             in_task = shlex.join(["docker", "exec", *exec_options(step, variables), task.id])
             command = f"{in_task} {step.container_command}"
-        name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))  # such as `data.seed.0`
-        resolved_step = step.model_copy(update={"run": command, "on": machines, "name": name, "service": None})
+        resolved_step = step.model_copy(update={"run": command, "on": machines, "service": None})
         with trace.hiding_command_output():
-            runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
+            runs = StepRunner(variables).run(phase, [resolved_step], roles)
         if not all(each.succeeded for each in runs):
             require_healthy_lab(roles.cluster)
         yield runs

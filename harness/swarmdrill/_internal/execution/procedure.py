@@ -71,7 +71,8 @@ class PythonProcedure:
 
     def _run(self, phase: str, action: Callable[[], None]) -> tuple[StepRun, ...]:
         """Call a method of the class, and record it as a step: a result per failed machine, or one success under ""."""
-        step = Step(run=f"{self._name}.{phase}")
+        method = f"{self._name}.{phase}"
+        step = Step(run=method, name=method)
         began = time.time()
         failures: Mapping[str, CommandExit] = {}
         with trace.phase("procedure class {name}: {phase}", name=self._name, phase=phase):

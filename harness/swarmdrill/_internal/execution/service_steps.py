@@ -11,7 +11,6 @@ from uuid import uuid4
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import message, summarize_error
-from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.base.waiting import Answer
 from swarmdrill._internal.execution.health_intervals import IntervalShortener
 from swarmdrill._internal.execution.roles import MachineRoles
@@ -31,9 +30,9 @@ from swarmdrill._internal.execution.steps import (
     StepRunner,
     exec_options,
     run_shell_line,
+    run_step_line,
     show_step_result,
     title_of,
-    with_terminal_and_input,
 )
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -125,11 +124,7 @@ def _run_in_container(step: Step, container: TaskContainer, variables: Mapping[s
         return _NEEDS_SHELL
     mark = f"SWARMDRILL_STEP={uuid4().hex}"
     options = exec_options(step, [mark, *_named_variables(step, variables)])
-    in_container = ["docker", "exec", *options, container.id]
-    line = with_terminal_and_input(step, shlex.join([*in_container, *command]))
-    # Mask the words before they are quoted, which would hide where a password ends.
-    label = with_terminal_and_input(step, shlex.join([*in_container, *map(mask_output, command)]))
-    result = run_shell_line(machine, line, variables, timeout=step.timeout, stdin=step.stdin, label=label)
+    result = run_step_line(machine, step, shlex.join(["docker", "exec", *options, container.id, *command]), variables)
     if result.exit_code is None and not result.connection_lost:  # the timeout has ended only Docker's client
         machine.run(f"grep -lszx {mark} /proc/[0-9]*/environ | cut -d/ -f3 | xargs -r kill -KILL", check=False)
     return result

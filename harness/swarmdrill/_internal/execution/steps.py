@@ -17,6 +17,7 @@ from swarmdrill._internal.base.text import strip_control_characters
 from swarmdrill._internal.execution.background import (
     OUTPUT_TAIL_BYTES,
     REBOOTED,
+    TERMINAL_PROGRAM,
     next_step_name,
     read_output_if_found,
     run_script,
@@ -43,8 +44,6 @@ _MISSING_TOOL = message(
     "Install it with `provision` or `lab.packages`: `prepare` does not run there."
 )
 _Executor = Callable[[Machine, Mapping[str, str]], "CommandExit"]  # runs a step with these variables
-# With `tty`, the end of a step's input reaches `docker run -it` as a NUL, which the container's terminal echoes.
-_ECHOED_END_OF_INPUT = re.compile(r"^\^@", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -70,15 +69,15 @@ class StepRun:
 
 
 class StepRunner:
-    """Runs steps and keeps their results. With `hide_commands`, the transcript has only the steps' names."""
+    """Runs steps and keeps their results. Reports get each step's title, and only the private log its command."""
 
-    def __init__(self, variables: Mapping[str, str], *, hide_commands: bool = False) -> None:
+    def __init__(self, variables: Mapping[str, str]) -> None:
         self.runs: list[StepRun] = []
         self.remarks: list[Message] = []
         self.after_step: Callable[[], None] = lambda: None
         self.find_leader: Callable[[Cluster], str] = current_leader  # for the variable LEADER
         self.allows_reboots = False  # whether a step that reboots its machine counts as a success
-        self._variables, self._hide_commands = variables, hide_commands
+        self._variables = variables
 
     def run(
         self, phase: str, steps: Sequence[Step], roles: MachineRoles, only_machines: Sequence[Machine] | None = None
@@ -94,6 +93,9 @@ class StepRunner:
             if failed_machines and phase == _RESTORE:
                 self._note_skipped(step, [machine for machine in roles.all_machines if machine.name in failed_machines])
                 continue
+            if step.run:
+                secret_values.remember_variables(self._variables)
+                trace.log_privately(f"{phase}: {title_of(step)}", command_of(step))
             runs = self._run_where_possible(phase, step, roles, failed_machines, only_machines)
             self.runs += runs
             self.after_step()
@@ -124,11 +126,9 @@ class StepRunner:
             self._note_skipped(step, targets)
         if not machines:
             return []
-        label = f"# {title_of(step)}" if self._hide_commands else with_terminal_and_input(step, command_of(step))
 
         def execute(machine: Machine, variables: Mapping[str, str]) -> CommandExit:
-            line = with_terminal_and_input(step, step.run)
-            return run_shell_line(machine, line, variables, timeout=step.timeout, stdin=step.stdin, label=label)
+            return run_step_line(machine, step, step.run, variables)
 
         with trace.phase("{machines:,}: {line}", machines=machines, line=title_of(step)):
             runs = self._run_step(phase, step, machines, roles, execute)
@@ -223,8 +223,7 @@ def with_terminal_and_input(step: Step, line: str) -> str:
 
 def in_terminal(line: str) -> str:
     """Return a command that runs `line` in a terminal. Its input is not echoed, and no pager waits for a key."""
-    command = shlex.quote(f"stty rows 50 cols 200 -onlcr; {line}")
-    return f"TERM=xterm PAGER=cat SHELL=/bin/bash script --quiet --return --echo never --command {command} /dev/null"
+    return f"TERM=xterm PAGER=cat {TERMINAL_PROGRAM} {shlex.quote(line)}"
 
 
 @dataclass(frozen=True)
@@ -262,6 +261,12 @@ class CommandExit:
         return mask_output(output)
 
 
+def run_step_line(machine: Machine, step: Step, line: str, variables: Mapping[str, str]) -> CommandExit:
+    """Run the command that carries out a step, with the step's terminal and input. Only its title is recorded."""
+    line, label = with_terminal_and_input(step, line), f"# {title_of(step)}"
+    return run_shell_line(machine, line, variables, timeout=step.timeout, stdin=step.stdin, label=label)
+
+
 def run_shell_line(
     machine: Machine, line: str, variables: Mapping[str, str], *, timeout: float, stdin: str = "", label: str = ""
 ) -> CommandExit:
@@ -273,7 +278,9 @@ def run_shell_line(
     secret_values.remember_variables(variables)
     environment = {**ROOT_VARIABLES, **variables}
     exports = "\n".join(f"export {name}={shlex.quote(value)}" for name, value in environment.items())
-    script = f"{exports}\nmkdir -p {PROCEDURE_DIRECTORY}\ncd {PROCEDURE_DIRECTORY}\n/bin/bash -c {shlex.quote(line)}"
+    # If a signal ends the command, this shell prints its source. So that names only the argument.
+    call = f'set -- {shlex.quote(line)}\n/bin/bash -c "$1"'
+    script = f"{exports}\nmkdir -p {PROCEDURE_DIRECTORY}\ncd {PROCEDURE_DIRECTORY}\n{call}"
     started = time.monotonic()
     name = next_step_name()
     upload_script(machine, name, script, stdin)
@@ -284,7 +291,6 @@ def run_shell_line(
         status, interruption, output = None, summarize_error(error), ""
         lost_connection = True
     long_output = name if len(output.encode(errors="replace")) >= OUTPUT_TAIL_BYTES else ""
-    output = _ECHOED_END_OF_INPUT.sub("", output)
     result = CommandExit(status, interruption, strip_control_characters(output), lost_connection, stdin=stdin)
     command = label or mask_output(line)
     result = _read_output(machine, command, replace(result, long_output=long_output))
@@ -338,8 +344,13 @@ def _lacks_a_tool(result: CommandExit) -> bool:
 
 
 def title_of(step: Step) -> str:
-    """Return what progress and reports call a step: its name on one line, or else its first command."""
-    return name_of(step) or first_command(command_of(step) or f"start {step.service}")
+    """Return what progress and reports call a step: its name, or else its position and the carried files it runs."""
+    if name := name_of(step):
+        return name
+    if not step.run:
+        return f"start {step.service}"
+    position = step.position or "step"
+    return f"{position} ({', '.join(step.carried_files)})" if step.carried_files else position
 
 
 def name_of(step: Step) -> str:
@@ -348,14 +359,8 @@ def name_of(step: Step) -> str:
 
 
 def command_of(step: Step) -> str:
-    """Return a step's command as reports may quote it."""
+    """Return a step's masked command, for the private log and the ticket. It may still have a password."""
     return mask_output(step.run)
-
-
-def first_command(line: str) -> str:
-    """Return the first command of a shell script, skipping any `set` lines and comments."""
-    first, *others = re.sub(r"\A((set -[\w -]+|#.*)\n\s*)+", "", line.strip()).splitlines()
-    return f"{first} ..." if others else first
 
 
 def require_steps_succeeded(runs: Sequence[StepRun]) -> None:

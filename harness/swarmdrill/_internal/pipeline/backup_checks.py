@@ -13,7 +13,7 @@ from swarmdrill._internal.backup.raft.elections import StartPosition
 from swarmdrill._internal.base.messages import join_messages, message
 from swarmdrill._internal.execution.background import read_watcher_log
 from swarmdrill._internal.execution.error_lines import quote_failure
-from swarmdrill._internal.execution.steps import StepRun, command_of
+from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.symptoms import Symptom
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -42,7 +42,7 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
             continue
         line = run.title
         output = run.result.masked_output.strip().splitlines()[-_OUTPUT_LINES:]
-        evidence = (f"$ {command_of(run.step).strip() or line}", *output)
+        evidence = (f"$ # {line}", *output)
         status = run.result.exit_code  # None after a timeout or a lost connection
         symptoms: tuple[Symptom, ...] = ()
         if status is None or run.result.interruption:

@@ -1,4 +1,4 @@
-"""Keep the output of steps that run under `set -x` in a private log, and tell the user where it is."""
+"""Keep the steps' commands and `set -x` traces in a private log, and tell the user where it is."""
 
 from pathlib import Path
 from threading import Lock
@@ -9,7 +9,7 @@ from swarmdrill._internal.base.private_log import append_entry, create_private_l
 
 
 class TraceLog:
-    """A private log that is created for its first entry, because most drills have none."""
+    """A private log that is created for its first entry, because most scenarios have none."""
 
     def __init__(self, state_dir: Path) -> None:
         self._state_dir = state_dir
@@ -18,11 +18,12 @@ class TraceLog:
 
     def write(self, title: str, text: str) -> None:
         with self._lock:
-            announce = trace.observe if self._path else trace.notify
+            is_new = self._path is None
             try:
                 self._path = self._path or create_private_log(self._state_dir, kind="steps")
             except OSError:  # no verdict depends on the log
                 return
             append_entry(self._path, title, text)
-        where = message("The output with its `set -x` trace is in a private log: {file}", file=self._path)
-        announce(message("shell trace"), where)
+        if is_new:
+            where = message("The steps' commands and `set -x` traces are in a private log: {file}", file=self._path)
+            trace.notify(message("private log"), where)

@@ -4,7 +4,7 @@ import hashlib
 import json
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
@@ -51,9 +51,10 @@ class Documents:
     contents: Mapping[str, bytes]
     archived_at: datetime | None = None
     links_to_transcripts: bool = False  # and to the Allure report, so they must outlast the next run
+    unsigned_contents: Mapping[str, bytes] = field(default_factory=dict)  # not even their digests are signed
 
     def write_signed(self, directory: Path, key: Path) -> None:
-        """Write the files, and one signature that covers them all. A full disk leaves none of them."""
+        """Write the files, and one signature that covers `contents`. A full disk leaves none of them."""
         json_content = self.contents[self.files.json_file]
         private_key = signature.read_private_key(key)
         envelope = signature.sign_envelope(json.loads(json_content), self.contents, private_key, self.files.predicate)
@@ -68,7 +69,7 @@ class Documents:
             # The envelope comes first: it holds the result too, so the chain is whole even if the run is killed here.
             contents[history / f"{name}{SIGNATURE_SUFFIX}"] = envelope
             contents[history / f"{name}.json"] = json_content
-        contents |= {directory / name: content for name, content in self.contents.items()}
+        contents |= {directory / name: content for name, content in {**self.contents, **self.unsigned_contents}.items()}
         contents[directory / self.files.envelope_file] = envelope
         _write_all_or_none(contents)
 

@@ -40,10 +40,11 @@ def build_stack_drill(
     """Return the `template` drill for this stack, with a probe for each port. Raises UsageProblem."""
     stack = read_compose(stack_file, process_environment())
     ports = _select_ports(stack, http_ports)
+    urls = [f"http://{{node}}:{port}/" for port in ports]
     document = {
         **yaml.safe_load(template.read_text(encoding="utf-8")),
         "stack": str(stack_file.resolve()),
-        "probes": [{"http": f"http://{{node}}:{port}/"} for port in ports],
+        "probes": [{"name": url, "http": url} for url in urls],
         "data": {"exclude": [*excluded]},
     }
     with TemporaryDirectory() as directory:

@@ -9,7 +9,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.commands.upgrade.built_in import read_built_in_drill
 from swarmdrill._internal.commands.upgrade.outcome import DrillCommand, Procedure
-from swarmdrill._internal.execution.steps import command_of
+from swarmdrill._internal.execution.steps import command_of, title_of
 from swarmdrill._internal.judge.wording import describe_substitution
 from swarmdrill._internal.preflight.checks import find_unknown_step_nodes
 from swarmdrill._internal.request.compose_file import ComposeFile
@@ -49,33 +49,37 @@ def describe_additions(drill: LoadedDrill, stacks: Iterable[ComposeFile]) -> Ite
         yield describe_substitution(what)
 
 
-def describe_procedure(drill: Drill, *, has_own_rollback: bool) -> Procedure:
-    """Return the user's steps that a rehearsal runs, for the ticket."""
+def describe_procedure(drill: Drill, *, has_own_rollback: bool, for_ticket: bool = False) -> Procedure:
+    """Return the user's steps that a rehearsal runs. Only the ticket quotes any: the `upgrade` steps without a name."""
     return Procedure(
         backup=_describe_steps(drill.backup if has_own_rollback else ()),
-        steps=_describe_steps(drill.upgrade.steps),
-        before=_describe_steps(drill.upgrade.before),
+        steps=_describe_steps(drill.upgrade.steps, may_quote=for_ticket),
+        before=_describe_steps(drill.upgrade.before, may_quote=for_ticket),
         reboot=drill.upgrade.reboot,
-        after=_describe_steps(drill.upgrade.after),
-        rollback=_describe_steps(drill.upgrade.rollback),
+        after=_describe_steps(drill.upgrade.after, may_quote=for_ticket),
+        rollback=_describe_steps(drill.upgrade.rollback, may_quote=for_ticket),
         restore=_describe_steps(drill.restore if has_own_rollback else ()),
     )
 
 
-def _describe_steps(steps: Iterable[Step]) -> list[DrillCommand]:
-    return [
-        DrillCommand(
-            command_of(step),
+def _describe_steps(steps: Iterable[Step], *, may_quote: bool = False) -> list[DrillCommand]:
+    commands = []
+    for step in steps:
+        quoted = command_of(step) if may_quote and not step.name else ""
+        command = DrillCommand(
+            quoted,
             step.on,
             step.order,
             service=step.service or "",
             user=step.user or "",
             has_input=bool(step.stdin or step.stdin_file),
             may_fail=step.allow_failure,
-            is_masked=command_of(step) != step.run,
+            is_masked=quoted not in ("", step.run),
+            title=title_of(step) if step.run else "",
+            uses_node_name="UPGRADE_NODE" in step.run,
         )
-        for step in steps
-    ]
+        commands.append(command)
+    return commands
 
 
 def is_added(stack: ComposeFile) -> bool:

@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from swarmdrill._internal.base import secret_values
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.certify.empty_stores import list_empty_stores
@@ -12,7 +13,7 @@ from swarmdrill._internal.commands.certify.missing_seed import describe_missing_
 from swarmdrill._internal.data.inventory import find_objects_only_in_state
 from swarmdrill._internal.execution.docker_failures import read_engine_logs
 from swarmdrill._internal.execution.health import read_drill_health
-from swarmdrill._internal.execution.steps import command_of, name_of
+from swarmdrill._internal.execution.steps import name_of, title_of
 from swarmdrill._internal.explain.drill import explain
 from swarmdrill._internal.explain.evidence import EvidenceCollector
 from swarmdrill._internal.explain.step_errors import collect_step_errors
@@ -81,6 +82,8 @@ def _read_health(
 
 def _archive_digests(backups: Sequence[TakenBackup]) -> Iterator[tuple[str, str]]:
     """Yield each machine's name and the SHA-256 of its archive in the last of the backups."""
+    if secret_values.list_remembered():  # an archive may hold little but a password, which its digest would reveal
+        return
     backup_by_machine = backups[-1].machine_backups if backups else {}
     for name, backup in backup_by_machine.items():
         if backup.archive:
@@ -150,7 +153,7 @@ def build_outcome(
             StoredStep(
                 phase=run.phase,
                 machine=run.machine,
-                line=command_of(run.step) or run.title,
+                line=title_of(run.step),
                 status=run.result.exit_code,
                 seconds=round(run.ended_at - run.started_at, 2),
                 name=name_of(run.step),

@@ -18,7 +18,7 @@ from swarmdrill._internal.commands.upgrade.watch import SwarmWatch
 from swarmdrill._internal.execution import servers
 from swarmdrill._internal.execution.roles import MachineRoles, current_leader
 from swarmdrill._internal.execution.service_steps import ProcedureRunner
-from swarmdrill._internal.execution.steps import CommandExit, StepRun, command_of, name_of
+from swarmdrill._internal.execution.steps import CommandExit, StepRun, name_of, title_of
 from swarmdrill._internal.lab.faults.reboot import reboot_machines
 from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -223,7 +223,7 @@ def _describe_command(phase: str, step: Step, node: str, runs: Sequence[StepRun]
     return RehearsedCommand(
         phase=phase,
         name=name_of(step),
-        run=command_of(step),
+        run=title_of(step),
         on=step.service or step.on,
         machines=[run.machine for run in runs],
         node=node,

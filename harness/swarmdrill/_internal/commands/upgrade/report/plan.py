@@ -25,7 +25,7 @@ _INTERRUPTIONS = (
 def render_plan(
     request: UpgradeRequest,
     size: SwarmSize,
-    urls: Sequence[str],
+    probe_names: Sequence[str],
     restored_swarm: SwarmCopy | None = None,
     own_steps: UpgradeSection | None = None,
 ) -> Iterator[str]:
@@ -45,7 +45,7 @@ def render_plan(
     if restored_swarm:
         setup = message("restore the backup in an isolated lab: {nodes}", nodes=restored_swarm.describe_nodes())
     else:
-        setup = message("deploy the stack and probe {pages:,}", pages=urls)
+        setup = message("deploy the stack and probe {pages:,}", pages=probe_names)
     stages: list[tuple[Message, Sequence[Message]]] = [  # (title, children)
         (setup, ()),
         (message("run preflight checks and take a backup"), ()),

@@ -102,7 +102,7 @@ def _format_turns(procedure: Procedure, outcome: UpgradeOutcome) -> str:
     if not (procedure.before or procedure.reboot or procedure.after):
         wait = message("Unlock it if it is locked. Wait until all nodes are ready and all services work again.")
         items.append(as_markdown(wait))
-    if any("UPGRADE_NODE" in command.run for command in (*procedure.before, *procedure.after)):
+    if any(step.uses_node_name or "UPGRADE_NODE" in step.run for step in (*procedure.before, *procedure.after)):
         items.insert(0, localized(message("Set `UPGRADE_NODE` to the node's name.")))
     title = message("For each node in turn:")
     if outcome.steps and not outcome.stopped_step:
@@ -196,7 +196,7 @@ def _with_result(item: str, result: RollbackResult, outcome: UpgradeOutcome) -> 
 
 
 def _format_command(command: DrillCommand, outcome: UpgradeOutcome) -> str:
-    if not command.run:
+    if not command.run and not command.title:
         return as_markdown(message("Start {service}, and wait until it has finished.", service=command.service))
     is_only_manager = command.on == "other-manager" and outcome.lab.get("managers") == "1"
     place = "manager1" if is_only_manager else command.on
@@ -217,6 +217,9 @@ def _format_command(command: DrillCommand, outcome: UpgradeOutcome) -> str:
     if command.may_fail:
         details.append(message("ignoring a failure"))
     where, run = as_markdown(message("On {details:,}:", details=details)), redact(command.run).strip()
+    if not run:
+        step = message('run the step "{step}" of the drill file.', step=command.title)
+        return f"{where} {as_markdown(step)}"
     if "\n" not in run and "\t" not in run:  # a browser may show a tab in a code span as a space
         return f"{where} {markdown.code(run)}"
     fence = "`" * max([3, *(len(backticks) + 1 for backticks in re.findall("`+", run))])

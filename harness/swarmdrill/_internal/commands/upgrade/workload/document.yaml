@@ -11,6 +11,9 @@ backup:
       rm -rf /srv/backup && cp -a "$(data-root)/swarm" /srv/backup
 keep: [/srv/backup]
 restore:
-  - run: systemctl stop docker.socket docker
-  - run: test -d /srv/backup && rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
-  - run: systemctl start docker
+  - name: stop Docker
+    run: systemctl stop docker.socket docker
+  - name: put back the swarm's state
+    run: test -d /srv/backup && rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
+  - name: start Docker
+    run: systemctl start docker

@@ -5,7 +5,8 @@ stack: compose.yaml
 lab: {autolock: true, address_pool: 10.77.0.0/16, data_path_port: 7789}
 carry: [unlock]
 prepare:
-  - run: |
+  - name: prepare the swarm
+    run: |
       set -e
       docker node update --label-add disk=ssd manager1
       # Containers have their host's kernel, which need not have IPsec.
@@ -16,24 +17,36 @@ prepare:
       docker service update --detach --env-add RELEASE=2 updating
     on: manager1
 backup:
-  - run: ssh manager1 docker swarm unlock-key --quiet > /srv/unlock-key
+  - name: save the unlock key
+    run: ssh manager1 docker swarm unlock-key --quiet > /srv/unlock-key
     on: client
-  - run: systemctl stop docker.socket docker
-  - run: rm -rf /srv/backup && cp -a "$(data-root)/swarm" /srv/backup
-  - run: systemctl start docker
-  - run: bash unlock
+  - name: stop Docker
+    run: systemctl stop docker.socket docker
+  - name: copy the swarm's state
+    run: rm -rf /srv/backup && cp -a "$(data-root)/swarm" /srv/backup
+  - name: start Docker
+    run: systemctl start docker
+  - name: unlock the managers
+    run: bash unlock
     on: client
 keep: [/srv/backup, /srv/unlock-key]
 restore:
-  - run: systemctl stop docker.socket docker
-  - run: test -d /srv/backup && rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
-  - run: systemctl start docker
-  - run: bash unlock
+  - name: stop Docker
+    run: systemctl stop docker.socket docker
+  - name: put back the swarm's state
+    run: test -d /srv/backup && rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
+  - name: start Docker
+    run: systemctl start docker
+  - name: unlock the managers
+    run: bash unlock
     on: client
 probes:
-  - http: "http://{node}:8080/"
+  - name: "http://{node}:8080/"
+    http: "http://{node}:8080/"
     contains: hello
-  - http: "http://{node}:8081/"
-  - exec: cat /run/secrets/token
+  - name: "http://{node}:8081/"
+    http: "http://{node}:8081/"
+  - name: "everywhere: read its secret"
+    exec: cat /run/secrets/token
     service: everywhere
     contains: no secret

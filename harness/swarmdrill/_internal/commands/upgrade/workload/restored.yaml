@@ -12,7 +12,10 @@ backup:
       kill -STOP $(cat /run/docker.pid)
       cd "$(data-root)" && rm -rf swarm-backup && cp -a swarm swarm-backup
 restore:
-  - run: systemctl stop docker.socket docker
-  - run: cd "$(data-root)" && test -d swarm-backup && rm -rf swarm && cp -a swarm-backup swarm
+  - name: stop Docker
+    run: systemctl stop docker.socket docker
+  - name: put back the swarm's state
+    run: cd "$(data-root)" && test -d swarm-backup && rm -rf swarm && cp -a swarm-backup swarm
 probes:
-  - http: "http://{node}:29999/"
+  - name: "http://{node}:29999/"
+    http: "http://{node}:29999/"
