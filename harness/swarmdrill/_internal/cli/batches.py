@@ -21,10 +21,10 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.settings import Settings, Shard, process_environment
 from swarmdrill._internal.cli.batch_result import publish_batch
+from swarmdrill._internal.cli.certify.inputs import InputDigests
 from swarmdrill._internal.cli.help_page import translating_argparse
 from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.cli.shared_options import JobOptions
-from swarmdrill._internal.commands.certify.certificate.document import digest_input_files
 from swarmdrill._internal.host import facts
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.reports.results import records
@@ -82,9 +82,8 @@ def fingerprint_request(drill: LoadedDrill, settings: Settings, options: JobOpti
     """
     stacks = {each.name: load_stack(drill, each, process_environment()) for each in drill.spec.all_stacks}
     procedure = load_python_procedure(drill, loading.load_procedure)
-    files = digest_input_files(drill, stacks, procedure_source_files(drill, procedure))
+    digests = InputDigests(drill, stacks, procedure_source_files(drill, procedure)).list_comparable_digests()
     requested = vars(options) | vars(settings) | overrides
-    digests = sorted(each.sha256 for each in files)
     values = {name: _comparable_value(requested[name]) for name in sorted(requested.keys() - _OPTIONS_THAT_MAY_DIFFER)}
     return repr((digests, values))
 

@@ -22,8 +22,8 @@ _ASSIGNMENT = re.compile(r"(?m)^[ \t]*(?:(?:export|readonly|local) +)?([\w.-]+)=
 # A setting in INI, JSON or YAML.
 _SETTING = re.compile(r"""(?<![\w.-])([\w.-]+)["']?[ \t]*[=:][ \t]*("[^"\n]*"|'[^'\n]*'|.*)""")
 _SHELL_VALUE = re.compile(r"""'([^']*)'|"([^"]*)"|(\S*)""")
-_ENV_FILE_NAME = re.compile(r"(^|\.)env(\.|$)")
-_LOCATION = re.compile(r"\.{0,2}/|\w+:/")  # a path or a URL
+ENV_FILE_NAME = re.compile(r"(^|\.)env(\.|$)")
+LOCATION = re.compile(r"\.{0,2}/|\w+:/")  # a path or a URL
 
 
 @dataclass(frozen=True)
@@ -64,7 +64,7 @@ def _select(candidate: _Candidate, written: str, deployed: str) -> Iterable[Secr
     is_name = _has_word(written, value) or bool(MACHINE_NAME.fullmatch(value))
     if is_name and not is_secret:
         return ()
-    is_token = not _LOCATION.match(value) and not re.search(r"\s", value)
+    is_token = not LOCATION.match(value) and not re.search(r"\s", value)
     looks_random = is_token and bool(re.search(r"\d", value) and re.search("[A-Za-z]", value))
     is_unlike_words = looks_random or (is_secret and is_token and not value.isalpha())
     distinctive = is_long and is_unlike_words and not is_name and value not in deployed
@@ -126,12 +126,12 @@ def _list_carried_values(drill: LoadedDrill) -> Iterator[_Candidate]:
     """Yield the values of carried env files and password files, and the passwords that scripts assign."""
     for file in list_carried_files(drill):
         text = read_script(file)
-        is_env_file = bool(_ENV_FILE_NAME.search(file.name))
+        is_env_file = bool(ENV_FILE_NAME.search(file.name))
         for name, rest in _ASSIGNMENT.findall(text):
             value = _unquote(rest)
             if is_env_file:
                 yield from _as_candidates({name: rest}, {name: value})
-            elif name.isupper() and not re.search("[$`(]", value) and not _LOCATION.match(value):
+            elif name.isupper() and not re.search("[$`(]", value) and not LOCATION.match(value):
                 yield from _as_candidates({name: value}, external=False)
         if len(text.split()) == 1:
             yield _Candidate(f"{file.parent.name}/{file.name}", text, f"[file:{file.name}]", external=False)

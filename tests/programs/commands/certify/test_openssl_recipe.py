@@ -13,8 +13,9 @@ import pytest
 
 from fakes import ROOT
 from fakes.drilled.certified import write_drill
+from swarmdrill._internal.cli.certify.inputs import InputDigests
 from swarmdrill._internal.commands.certify.certificate import files
-from swarmdrill._internal.commands.certify.certificate.document import build_certificate, digest_input_files
+from swarmdrill._internal.commands.certify.certificate.document import build_certificate
 from swarmdrill._internal.reports import signature
 from swarmdrill._internal.request.drill_file import read_drill
 
@@ -27,7 +28,7 @@ def signed_dir(tmp_path: Path) -> Path:
     """Return a directory with the key pair ops.key and a signed certificate in reports/. Its verdict is "unknown"."""
     write_drill(tmp_path)
     drill = read_drill(tmp_path / "drill.yaml")
-    inputs = tuple(digest_input_files(drill, {}, {}))
+    inputs = InputDigests(drill, {}, {}).signed_digests
     # The repeat command has a non-ASCII letter and JSON syntax, which must not confuse the recipe's text processing.
     document = build_certificate(
         drill, inputs, drill.spec.disasters, (), {}, trial_count=1, repeat_command='é"},"name":"planted'

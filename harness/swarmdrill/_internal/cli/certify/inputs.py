@@ -1,7 +1,8 @@
 """Validate a drill's inputs before `certify` or `upgrade` boots a lab, and record their digests."""
 
+import os
 from collections.abc import Mapping
-from hashlib import sha256
+from hashlib import file_digest, sha256
 from itertools import filterfalse
 from pathlib import Path
 
@@ -10,17 +11,14 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.printing import print_to_stderr
-from swarmdrill._internal.commands.certify.certificate.document import (
-    DrilledFile,
-    digest_input_files,
-    digest_private_files,
-)
+from swarmdrill._internal.commands.certify.certificate.document import DrilledFile
 from swarmdrill._internal.execution.logins import require_passwords
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.capabilities import describe_missing_capabilities
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.private_inputs import has_secret, read_without_secrets, select_private
 from swarmdrill._internal.request.python_procedure import (
     load_python_procedure,
     procedure_source_files,
@@ -32,7 +30,7 @@ from swarmdrill._internal.request.stacks import images
 class InputDigests:
     """Records the digests of a drill's input files before the run, to detect a change during it.
 
-    `signed_digests` go into the certificate. They omit secrets and env files, whose contents a digest could reveal.
+    `signed_digests` go into the certificate. They omit each file that may hold a password, which a digest could reveal.
     """
 
     def __init__(
@@ -42,21 +40,58 @@ class InputDigests:
         procedure: Mapping[str, Path],
         daemon_json: Path | None = None,
     ) -> None:
-        self._inputs = drill, stacks, procedure, daemon_json
-        self.signed_digests = tuple(digest_input_files(drill, stacks, procedure))
-        self._all_digests = {*self.signed_digests, *digest_private_files(drill, stacks)}
+        self._drill, self._stacks = drill, stacks
+        self._other_files = {name: file.resolve() for name, file in procedure.items()}
+        files = _name_input_files(drill, stacks) | self._other_files
+        self._digests = {name: _digest(file) for name, file in files.items()}
+        private = select_private(files.values(), drill, stacks)
+        self._public_files = {name: file for name, file in files.items() if file not in private}
+        self.signed_digests = tuple(
+            DrilledFile(name, self._digests[name]) for name, file in self._public_files.items() if not has_secret(file)
+        )
         if daemon_json and daemon_json.is_file():  # its digest is not signed, because it may have passwords
-            self._all_digests.add(DrilledFile(daemon_json.name, sha256(daemon_json.read_bytes()).hexdigest()))
+            self._other_files[daemon_json.name] = daemon_json
+            self._digests[daemon_json.name] = _digest(daemon_json)
+
+    def list_comparable_digests(self) -> list[str]:
+        """Return the signed digests, and for a script or stack that spells out a password, that of its other lines."""
+        digests = {file.name: file.sha256 for file in self.signed_digests}
+        for name, file in self._public_files.items():
+            if name not in digests:
+                digests[name] = sha256(read_without_secrets(file).encode(errors="replace")).hexdigest()
+        return sorted(digests.values())
 
     def list_changed(self) -> list[str]:
-        current_digests = InputDigests(*self._inputs)._all_digests
-        return sorted({each.name for each in self._all_digests - current_digests})
+        files = _name_input_files(self._drill, self._stacks) | self._other_files
+        changed = []
+        for name, digest in self._digests.items():
+            if name not in files or not files[name].is_file() or _digest(files[name]) != digest:
+                changed.append(name)
+        return sorted(changed)
 
     def require_unchanged(self) -> None:
         """Raise LabBroken if a file has changed, because a signature would cover content that was not tested."""
         if changed := self.list_changed():
             problem = message("{files:,} changed during the run, so nothing was signed. Run it again.", files=changed)
             raise LabBroken(problem)
+
+
+def _name_input_files(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> dict[str, Path]:
+    """Return the drill file, the files and images that it names, and those of the stacks, by their relative paths."""
+    paths = [drill.file.path, *map(drill.resolve_path, drill.spec.carry), *drill.image_archives, *drill.private_files()]
+    for stack in stacks.values():
+        paths += stack.referenced_files()
+    files = {}
+    for path in paths:
+        for file in sorted(path.rglob("*")) if path.is_dir() else [path]:
+            if file.is_file():
+                files[os.path.relpath(file.resolve(), drill.directory.resolve())] = file.resolve()
+    return files
+
+
+def _digest(file: Path) -> str:
+    with file.open("rb") as stream:
+        return file_digest(stream, "sha256").hexdigest()
 
 
 def check_inputs(

@@ -1,11 +1,8 @@
 """Define `certificate.json`, and build it from the outcomes of the trials. A trial is one run of one disaster."""
 
-import hashlib
-import os
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field, replace
 from datetime import UTC, datetime
-from pathlib import Path
 
 from pydantic import ConfigDict, TypeAdapter
 from pydantic.dataclasses import dataclass
@@ -28,7 +25,6 @@ from swarmdrill._internal.pipeline.job import DISASTER_SCENARIO_ID, JobError
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredDisaster, StoredReason
 from swarmdrill._internal.reports.signature import CERTIFICATE_PREDICATE
 from swarmdrill._internal.reports.stored_notes import KeepsNoteKinds
-from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.disaster_traits import LostMachines, StateImpact, traits_of
 from swarmdrill._internal.request.drill_file import Disaster, DisasterName, LoadedDrill
 from swarmdrill._internal.request.faults import ALL_FAULTS, MIN_MANAGERS_FOR_ELECTION, select_applicable
@@ -152,7 +148,7 @@ class Certificate(KeepsNoteKinds):
     issued: datetime
     swarmdrill: str  # its version
     lab: dict[str, str]
-    subjects: Sequence[DrilledFile]  # the input files, from `digest_input_files`
+    subjects: Sequence[DrilledFile]  # the input files, except those that may hold a password
     disasters: Sequence[DisasterResult]
     reasons: Sequence[StoredReason]
     proves: Sequence[Text]
@@ -356,41 +352,3 @@ def _summarize_trials(
         tested_state=last_trial.tested_state,
         lost_machines=sorted({name for each in completed for name in each.lost_machines}),
     )
-
-
-def digest_input_files(
-    drill: LoadedDrill, stacks: Mapping[str, ComposeFile], procedure_modules: Mapping[str, Path]
-) -> Iterator[DrilledFile]:
-    """Yield the digests of the drill file, the files and images that it names, the stacks and any Python procedure.
-
-    `procedure_modules` maps the name of a Python procedure's module to its file. Secret and env files are left out (see
-    `digest_private_files`), because a password can be guessed from its digest.
-    """
-    paths = [drill.file.path, *map(drill.resolve_path, drill.spec.carry), *drill.image_archives]
-    paths += [path for compose in stacks.values() for path in compose.referenced_files()]
-    files = [file for path in paths for file in (sorted(path.rglob("*")) if path.is_dir() else [path])]
-    private = set(_list_private_files(drill, stacks))
-    distinct_files = dict.fromkeys(file.resolve() for file in files if file.is_file())
-    yield from (_describe_file(file, drill) for file in distinct_files if file not in private)
-    for name, file in procedure_modules.items():
-        yield DrilledFile(name, _digest(file))
-
-
-def digest_private_files(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[DrilledFile]:
-    """Yield the current digests of the secret and env files, which must never appear in a certificate."""
-    return (_describe_file(file, drill) for file in _list_private_files(drill, stacks) if file.is_file())
-
-
-def _list_private_files(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[Path]:
-    yield from (path.resolve() for path in drill.private_files())
-    for compose in stacks.values():
-        yield from (path.resolve() for path in compose.private_files())
-
-
-def _describe_file(file: Path, drill: LoadedDrill) -> DrilledFile:
-    return DrilledFile(os.path.relpath(file, drill.directory.resolve()), _digest(file))
-
-
-def _digest(file: Path) -> str:
-    with file.open("rb") as stream:
-        return hashlib.file_digest(stream, "sha256").hexdigest()
