@@ -25,5 +25,5 @@ class TraceLog:
                 return
             append_entry(self._path, title, text)
         if is_new:
-            where = message("The steps' commands and `set -x` traces are in a private log: {file}", file=self._path)
+            where = message("the steps' commands and `set -x` traces are in {file}", file=self._path)
             trace.notify(message("private log"), where)

@@ -14,6 +14,7 @@ from swarmdrill._internal.commands.verify.drill.ages import (
     AgeReport,
     RestoreTrace,
     check_state,
+    format_time,
     time_of_state,
 )
 from swarmdrill._internal.commands.verify.drill.backup_files import (
@@ -31,6 +32,7 @@ from swarmdrill._internal.request.declared import DeclaredData
 
 _RUN_SECONDS = 6 * 3600
 _LAST_NIGHT_SECONDS = 26 * 3600  # without a limit, the files this close to the newest one count as its night's
+_CORRECT_PATTERN = message("Correct the pattern, or check that the backup job writes such files.")
 _NO_STATE = message(
     "No swarm state could be inspected, as when it is encrypted, in a repository or excluded. "
     "To check its age, give it a pattern under the name swarm-state in data.backup_files."
@@ -45,12 +47,14 @@ class AgeVerdict:
         oldest_part: the Unix time of the oldest data; None if that of some store is unknown.
         dated_by_files: the databases whose age rests on a file's time instead of a query.
         any_age: the stores whose age is not checked.
+        private_names: the paths that the report gives only by pattern and time, for the private log.
     """
 
     report: AgeReport
     oldest_part: float | None
     dated_by_files: Sequence[str] = ()
     any_age: Sequence[str] = ()
+    private_names: Sequence[str] = ()
 
 
 class AgeCheck:
@@ -127,9 +131,13 @@ class AgeCheck:
     @property
     def watched_files(self) -> list[BackupFile]:
         """The files for which it matters whether the restore opens them."""
-        files = [file for found in self._matches.values() for matches in found for file in matches.files]
-        files += self._state_matches.files if self._state_matches else ()
+        files = [file for matches in self.all_matches for file in matches.files]
         return [*dict.fromkeys([*files, *self._unnamed.watched_files])]
+
+    @property
+    def all_matches(self) -> list[Matches]:
+        named = [matches for found in self._matches.values() for matches in found]
+        return [*named, self._state_matches] if self._state_matches else named
 
     @property
     def _state_matches(self) -> Matches | None:
@@ -154,7 +162,7 @@ class AgeCheck:
             for pattern in store.patterns:
                 if self._limit_for(store) and not self._matches[pattern]:
                     why = message("No file in the backup matches {pattern}", pattern=pattern)
-                    yield store.report_unproven(why, self._advisor.list_patterns())
+                    yield store.report_unproven(why, _CORRECT_PATTERN)
 
     def _limit_for(self, store: DatedStore) -> AgeLimit | None:
         return None if store.is_waived else self._limit
@@ -163,6 +171,7 @@ class AgeCheck:
         """Judge the backup by the `trace` of its restore, or without one by its files alone."""
         trace = trace or RestoreTrace(unopened={file.path for file in self.watched_files})
         report = AgeReport(missing_proof=[*self._find_missing_evidence(), *self._find_unmatched_patterns()])
+        report.suggestions += self._suggest_patterns()
         report.add(self._check_state(trace))
         is_age_known = True
         for store in self._stores:
@@ -178,7 +187,21 @@ class AgeCheck:
         is_too_old = self._limit is not None and oldest < self._limit.oldest_allowed  # whatever the unknown ages are
         has_age = bool(self._newest_time) and (is_too_old or (is_age_known and not of_unnamed.missing_proof))
         dated_by_files, any_age = self._list_weaker_checks()
-        return AgeVerdict(report, oldest if has_age else None, dated_by_files, any_age)
+        return AgeVerdict(report, oldest if has_age else None, dated_by_files, any_age, [*self._list_names(trace)])
+
+    def _suggest_patterns(self) -> list[Message]:
+        undated = [store for store in self._stores if store.lacks_evidence and self._limit]
+        suggestions = self._advisor.suggest_patterns(undated)
+        if any(self._find_unmatched_patterns()):
+            suggestions += self._advisor.list_patterns()
+        return [*dict.fromkeys(suggestions)]
+
+    def _list_names(self, trace: RestoreTrace) -> Iterator[str]:
+        for matches in self.all_matches:
+            newest = matches.member.file if matches.member else matches.newest.path
+            yield f"newest match of {matches.pattern}: {newest}"
+        for file in trace.select_opened(self.watched_files):
+            yield f"opened, from {format_time(file.written)}: {file.path}"
 
     def _list_weaker_checks(self) -> tuple[list[str], list[str]]:
         """Return the names of the databases that only a file dates, and of the stores whose age is not checked."""

@@ -50,18 +50,23 @@ class RestoreTrace:
 
 @dataclass
 class AgeReport:
-    """`times` has the Unix time of each part whose age is known, even without a limit."""
+    """`times` has the Unix time of each part whose age is known, even without a limit.
+
+    Only `suggestions` may have the names of the backup's files, so they go into no report.
+    """
 
     failures: list[Reason] = field(default_factory=list)
     missing_proof: list[MissingProof] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
     times: list[float] = field(default_factory=list)
+    suggestions: list[Message] = field(default_factory=list)
 
     def add(self, other: AgeReport) -> None:
         self.failures += [failure for failure in other.failures if failure not in self.failures]
         self.missing_proof += other.missing_proof
         self.notes += [note for note in other.notes if note not in self.notes]
         self.times += other.times
+        self.suggestions += [suggestion for suggestion in other.suggestions if suggestion not in self.suggestions]
 
 
 def without_excluded(states: Mapping[BackupPart, Sequence[Inspection]], exclusions: Exclusions) -> list[Inspection]:

@@ -6,10 +6,11 @@ import stat
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.backup.inspector.source import Exclusions
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill.bundles import BundledFile, find_newest_member
 from swarmdrill._internal.commands.verify.drill.layout import CLOCK_SKEW_SECONDS, BackupPart
 from swarmdrill._internal.request.backup_patterns import compile_pattern
@@ -37,17 +38,23 @@ class BackupFile:
     repository: Path | None = None
     is_empty: bool = False
 
+    @property
+    def public_directory(self) -> Path:
+        """Its part's directory. Reports show no more of a path, because the rest may be a name that a user chose."""
+        return self.path.parent if self.path == self.part.source else self.part.source
+
 
 @dataclass(frozen=True)
 class Matches:
     """A pattern's files in one destination or repository, the newest first.
 
-    `member` is set if the pattern continues inside the newest file.
+    `member` is set if the pattern continues inside the newest file. `unwatched` counts those beyond `files`.
     """
 
     pattern: str
     files: Sequence[BackupFile]
     member: BundledFile | None = None
+    unwatched: int = 0
 
     @property
     def newest(self) -> BackupFile:
@@ -57,13 +64,12 @@ class Matches:
     def written(self) -> float:
         return min(self.newest.written, self.member.written) if self.member else self.newest.written
 
-    def describe(self, file: BackupFile) -> str:
-        """Return a file's path for reports. One that only a wildcard names may be a user's, so its name is left out."""
-        if self.pattern.rpartition("/")[2].strip("*"):
-            return str(self.member.file if self.member and file == self.newest else file.path)
-        if self.member:
-            return str(file.path)
-        return str(file.path.with_name("*") if file.repository else file.part.source / self.pattern)
+    @property
+    def location(self) -> Message:
+        """The pattern and where it matched. A repository in a plain copy may be a user's, and is not named."""
+        repository = None if self.pattern.endswith("**") else self.newest.repository
+        directory = repository or self.newest.public_directory
+        return message("{pattern} in {path}", pattern=self.pattern, path=directory)
 
 
 def list_files(parts: Sequence[BackupPart], exclusions: Exclusions) -> list[BackupFile]:
@@ -133,22 +139,22 @@ def find_matches(files: Sequence[BackupFile], pattern: str) -> list[Matches]:
     A pattern that matches no file may continue inside an archive, as `backup-*.tar.gz/db/shop.sql` does.
     """
     if matching := select(files, pattern):
-        return [Matches(pattern, group) for group in _group_by_destination(matching)]
+        return _group_by_destination(matching, pattern)
     for slash in reversed([*re.finditer("(?<=.)/", pattern)]):
         outer, inner = pattern[: slash.start()], pattern[slash.end() :]
         if outer.count("{") != outer.count("}"):
             continue
         found = []
-        for group in _group_by_destination(select(files, outer)):
-            if member := find_newest_member(group[0].path, inner):
-                found.append(Matches(pattern, group, member))
+        for matches in _group_by_destination(select(files, outer), pattern):
+            if member := find_newest_member(matches.newest.path, inner):
+                found.append(replace(matches, member=member))
         if found:
             return found
     return []
 
 
-def _group_by_destination(files: Iterable[BackupFile]) -> list[list[BackupFile]]:
+def _group_by_destination(files: Iterable[BackupFile], pattern: str) -> list[Matches]:
     groups = defaultdict[tuple[BackupPart, Path | None], list[BackupFile]](list)
     for file in files:
         groups[file.part, file.repository].append(file)
-    return [group[:MAX_MATCHES] for group in groups.values()]
+    return [Matches(pattern, group[:MAX_MATCHES], unwatched=len(group[MAX_MATCHES:])) for group in groups.values()]

@@ -2,7 +2,7 @@
 
 import filecmp
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -13,7 +13,12 @@ from swarmdrill._internal.commands.verify.drill.ages import STALE_ADVICE, AgeLim
 from swarmdrill._internal.commands.verify.drill.backup_files import BackupFile, Matches, select
 from swarmdrill._internal.commands.verify.drill.bundles import is_empty_archive, list_bundled_dumps
 from swarmdrill._internal.commands.verify.drill.dated_stores import DatedStore
-from swarmdrill._internal.commands.verify.drill.suggestions import derive_pattern, format_line
+from swarmdrill._internal.commands.verify.drill.suggestions import (
+    PLACEHOLDER,
+    derive_pattern,
+    format_line,
+    suggest_lines,
+)
 from swarmdrill._internal.judge.reasons import Cause, Reason
 
 _DATE_IN_NAME = re.compile(r"(?<!\d)(20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?(0[1-9]|[12]\d|3[01])")
@@ -51,7 +56,7 @@ def check_pattern(
 
 def _check_matches(store: DatedStore, matches: Matches, trace: RestoreTrace, limit: AgeLimit | None) -> AgeReport:
     report = AgeReport()
-    newest = matches.describe(matches.newest)
+    newest = _describe_match(matches, matches.newest)
     if dumps.is_unfinished_dump(matches.member.file) if matches.member else is_unfinished(matches.files):
         report.failures.append(dumps.report_unfinished_dump(newest))
     older = find_older_choice(matches.files, trace)
@@ -77,8 +82,7 @@ def _check_matches(store: DatedStore, matches: Matches, trace: RestoreTrace, lim
             age=limit.text,
         )
         report.notes.append(note)
-    for why, next_step in _find_doubts(store, matches, trace, limit):
-        report.missing_proof.append(store.report_unproven(why, next_step))
+    report.add(_find_doubts(store, matches, trace, limit))
     if report.missing_proof and not older:
         report.times.clear()  # the newest file's time says nothing about the data
     return report
@@ -90,7 +94,7 @@ def check_for_empty_archives(found: Sequence[Matches], trace: RestoreTrace) -> A
     if not opened or not all(is_empty_archive(file.path) for _, file in opened):
         return AgeReport()
     matches, file = opened[0]
-    text = message("{file} is an archive without any files", file=matches.describe(file))
+    text = message("{file} is an archive without any files", file=_describe_match(matches, file))
     advice = message("Check that the backup job reads the right volume or path, on the node where its service runs.")
     return AgeReport(failures=[Reason(Cause.DATA_EMPTY, text, specific_advice=advice)])
 
@@ -112,48 +116,54 @@ def find_older_choice(files: Sequence[BackupFile], trace: RestoreTrace) -> Backu
     return opened[0]
 
 
+def _describe_match(matches: Matches, file: BackupFile) -> Message:
+    """Identify a file by its pattern and time. Its name may be a user's."""
+    return message(
+        "{files} (match {number} of {count}, from {day})",
+        files=matches.location,
+        number=matches.files.index(file) + 1,
+        count=len(matches.files) + matches.unwatched,
+        day=format_time(matches.written if file == matches.newest else file.written),
+    )
+
+
 def describe_older_choice(matches: Matches, older: BackupFile) -> Message:
     return message(
-        "The restore opened {older}, from {day}, but never the newer {newest}",
-        older=matches.describe(older),
-        day=format_time(older.written),
-        newest=matches.describe(matches.newest),
+        "The restore opened {older}, but never the newest match, from {day}",
+        older=_describe_match(matches, older),
+        day=format_time(matches.newest.written),
     )
 
 
 def _describe_age(matches: Matches, limit: AgeLimit) -> Message:
-    return message(
-        "{file} is the newest of its kind, but is from {day}, which is older than {age}",
-        file=matches.describe(matches.newest),
-        day=format_time(matches.written),
-        age=limit.text,
-    )
+    file = _describe_match(matches, matches.newest)
+    return message("{file} is the newest of its kind, but is older than {age}", file=file, age=limit.text)
 
 
-def _find_doubts(
-    store: DatedStore, matches: Matches, trace: RestoreTrace, limit: AgeLimit
-) -> Iterator[tuple[Message, Message]]:
-    """Yield why a recent file does not show that the restored data is recent, each with its remedy."""
-    newest = matches.describe(matches.newest)
+def _find_doubts(store: DatedStore, matches: Matches, trace: RestoreTrace, limit: AgeLimit) -> AgeReport:
+    """Report why a recent file does not show that the restored data is recent."""
     if older := find_older_choice(matches.files, trace):
-        yield describe_older_choice(matches, older), CHOOSE_NEWEST
-    elif trace.is_complete and not trace.select_opened(matches.files):
+        return AgeReport(missing_proof=[store.report_unproven(describe_older_choice(matches, older), CHOOSE_NEWEST)])
+    if trace.is_complete and not trace.select_opened(matches.files):
+        newest = _describe_match(matches, matches.newest)
         why = message("The restore did not open {file}, the newest match of its pattern", file=newest)
-        yield why, message("Under data.backup_files, name the files that the restore reads.")
-    elif store.is_database and not matches.member:
-        yield from _doubt_bundled_dumps(store, matches, limit)
+        next_step = message("Under data.backup_files, name the files that the restore reads.")
+        return AgeReport(missing_proof=[store.report_unproven(why, next_step)])
+    return _doubt_bundled_dumps(store, matches, limit) if store.is_database and not matches.member else AgeReport()
 
 
-def _doubt_bundled_dumps(store: DatedStore, matches: Matches, limit: AgeLimit) -> Iterator[tuple[Message, Message]]:
+def _doubt_bundled_dumps(store: DatedStore, matches: Matches, limit: AgeLimit) -> AgeReport:
     """A new archive can hold an old dump. Only the user knows whether the restore loads that one."""
     for dump in list_bundled_dumps(matches.newest.path):
         if dump.written < limit.oldest_allowed or dumps.is_unfinished_dump(dump.file):
+            why = message("{file} has an old or unfinished dump", file=_describe_match(matches, matches.newest))
             next_step = message(
                 "Under data.backup_files, name the file in the archive that the restore loads, as in `{line}`.",
-                line=format_line(store.entry, f"{matches.pattern}/{derive_pattern(dump.file.path)}"),
+                line=format_line(store.entry, f"{matches.pattern}/{PLACEHOLDER}"),
             )
-            yield message("{file} is an old or unfinished dump", file=str(dump.file)), next_step
-            return
+            guess = suggest_lines([format_line(store.entry, f"{matches.pattern}/{derive_pattern(dump.file.path)}")])
+            return AgeReport(missing_proof=[store.report_unproven(why, next_step)], suggestions=[guess])
+    return AgeReport()
 
 
 def _list_renewed_days(files: Sequence[BackupFile], limit: AgeLimit) -> set[str]:

@@ -1,6 +1,7 @@
 """Say what a run covered: the files of the backup that its restore opened, and the checks that passed."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 
 from pydantic import ConfigDict
@@ -8,34 +9,33 @@ from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import RedactedText
-from swarmdrill._internal.commands.verify.drill.backup_files import BackupFile, Matches, select
-from swarmdrill._internal.commands.verify.drill.dated_stores import describe_swarm_state, list_dated_stores
+from swarmdrill._internal.commands.verify.drill.backup_files import BackupFile, Matches
 from swarmdrill._internal.judge.expectation_model import DatabaseAccess, Expectations, QueryOutcome, VolumeContent
 from swarmdrill._internal.judge.observation import Observation
-from swarmdrill._internal.request.declared import DeclaredData
 
 
 @dataclass(frozen=True, config=ConfigDict(extra="forbid"))
 class OpenedFile:
-    """A file of the backup that the restore opened. A name with a wildcard stands for several, of which the newest."""
+    """The watched files of one pattern that the restore opened, and the newest one's time.
+
+    Earlier versions stored a path as `name`, and no `count`.
+    """
 
     name: RedactedText
     written: datetime
+    count: int = 0
 
 
-def describe_opened(files: Sequence[BackupFile], declared: DeclaredData) -> list[OpenedFile]:
-    """Name the files, the newest first. Those that only a wildcard matches may be users', so they get no own name."""
-    names = {file: str(file.path) for file in files}
-    for store in (*list_dated_stores(declared), describe_swarm_state(declared)):
-        for pattern in store.patterns:
-            matches = Matches(pattern, select(files, pattern))
-            for file in matches.files:
-                if (name := matches.describe(file)) != str(file.path):
-                    names[file] = name
-    opened: dict[str, OpenedFile] = {}
+def describe_opened(files: Iterable[BackupFile], all_matches: Iterable[Matches]) -> list[OpenedFile]:
+    """Group the files by pattern, the newest first. Their own names may be users'."""
+    locations = {file: matches.location for matches in all_matches for file in matches.files}
+    groups = defaultdict[Message, list[BackupFile]](list)
     for file in sorted(files, key=lambda file: file.written, reverse=True):
-        opened.setdefault(names[file], OpenedFile(names[file], datetime.fromtimestamp(file.written, UTC)))
-    return [*opened.values()]
+        groups[locations.get(file) or message("other files in {path}", path=file.public_directory)].append(file)
+    opened = []
+    for name, members in groups.items():
+        opened.append(OpenedFile(name, datetime.fromtimestamp(members[0].written, UTC), len(members)))
+    return opened
 
 
 def list_passed_checks(now: Observation, failed_subjects: Iterable[str]) -> Iterator[Message]:

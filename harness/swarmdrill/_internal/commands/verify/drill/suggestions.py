@@ -1,4 +1,8 @@
-"""Derive patterns from a backup's files, and write the lines that a drill lacks."""
+"""Derive patterns from a backup's files, and write the lines that a drill lacks.
+
+No test tells a job's archive from one that a user has uploaded. So a derived pattern is only ever in a suggestion,
+which goes to the terminal and the private log. The advice in a result has a placeholder instead.
+"""
 
 import calendar
 import json
@@ -21,6 +25,8 @@ from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.request.declared import DeclaredData
 
 MAX_GROUPS = 1000  # a plain copy of a volume has a group for each file
+PLACEHOLDER = "PATTERN"
+PLAIN_COPY_ADVICE = message("For a plain copy of a directory, use a pattern such as `uploads/**`.")
 _MAX_SHOWN = 8
 _HEAD_BYTES = 512
 _DAY_OR_MONTH = "|".join([*calendar.day_name, *calendar.day_abbr, *calendar.month_name[1:], *calendar.month_abbr[1:]])
@@ -51,14 +57,24 @@ class FileGroup:
         """Whether only another program can read it, because it is encrypted or a repository."""
         return bool(self.newest.repository or unsupported_format_error("", self._head))
 
-    @property
+    @cached_property
     def may_be_backup(self) -> bool:
-        """Whether a job may have written it, as opposed to a user of the application, whose file names are private."""
+        """Whether a job may have written it, as opposed to a user of the application. This is a guess."""
         if self.is_dump or self.is_sealed or ("/" not in self.pattern and b"\0" in self._head):
             return True
         with suppress(OSError), self.newest.path.open("rb") as file:
             return looks_like_archive(self.newest.path, file)
         return False
+
+    @property
+    def directories(self) -> Sequence[str]:
+        """The names of the directories from its part down to its newest file."""
+        return self.newest.path.relative_to(self.newest.part.source.parent).parts[:-1]
+
+    def seems_written_for(self, name: str) -> bool:
+        """Whether it is a repository, has a file for each night, or is named after the store."""
+        is_dated = "*" in self.pattern and (len(self.files) > 1 or self.directories[-1] == name)
+        return bool(self.newest.repository) or is_dated or name in self.newest.path.name
 
     @cached_property
     def _head(self) -> bytes:
@@ -97,11 +113,22 @@ class PatternAdvisor:
         candidates = (group for group in self._groups if group.may_be_backup)
         return sorted(candidates, key=lambda group: group.newest.written, reverse=True)
 
-    def list_patterns(self) -> Message:
+    def list_patterns(self) -> list[Message]:
+        """Return a suggestion with the patterns of the likely backups, if there are any."""
         patterns = [*dict.fromkeys(group.pattern for group in self._candidates)]
-        if not patterns:
-            return message("For a plain copy of a directory, use a pattern such as `uploads/**`.")
-        return message("The backup has files such as {patterns:,}.", patterns=patterns[:_MAX_SHOWN])
+        return (
+            [message("The backup has files such as {patterns:,}.", patterns=patterns[:_MAX_SHOWN])] if patterns else []
+        )
+
+    def suggest_patterns(self, stores: Sequence[DatedStore]) -> list[Message]:
+        """Return suggestions for the stores whose advice has only a placeholder."""
+        undecided = [store for store in stores if not self._find_plain_copy(store)]
+        lines = []
+        for store in undecided:
+            if pattern := self._guess_pattern(store):
+                lines.append(format_line(store.entry, pattern))
+        suggestions = [suggest_lines(lines)] if lines else []
+        return suggestions if len(lines) == len(undecided) else [*suggestions, *self.list_patterns()]
 
     def describe_missing_evidence(self, stores: Sequence[DatedStore]) -> list[MissingProof]:
         """Return the missing proof of the stores that have neither a query, a pattern nor a waiver."""
@@ -111,10 +138,11 @@ class PatternAdvisor:
             advice = message(
                 "Name the backup's files with `backup_files: {lines}` under `data`. "
                 "To check all but the age, write `any_age: [{names}]` there.",
-                lines="{" + ", ".join(map(self._suggest_line, volumes)) + "}",
+                lines="{" + ", ".join(map(self._format_public_line, volumes)) + "}",
                 names=", ".join(quote_key(store.entry) for store in volumes),
             )
-            advice = message("{first} {second}", first=advice, second=self.list_patterns())
+            if not all(map(self._find_plain_copy, volumes)):
+                advice = message("{first} {second}", first=advice, second=PLAIN_COPY_ADVICE)
             missing += [store.report_unproven(why, advice) for store in volumes]
         return missing
 
@@ -122,23 +150,38 @@ class PatternAdvisor:
         if not store.needs_query:
             return message(
                 "Add `{line}` to data.backup_files. To check all but the age, add {name} to data.any_age.",
-                line=self._suggest_line(store),
+                line=self._format_public_line(store),
                 name=store.entry,
             )
         return message(
             "Add `{line}` to data.backup_files, and `{query}` to data.queries, with a command that counts the rows of "
             "a main table. To check all but the age, add {name} to data.any_age.",
             query=_suggest_query(store),
-            line=self._suggest_line(store),
+            line=self._format_public_line(store),
             name=store.entry,
         )
 
-    def _suggest_line(self, store: DatedStore) -> str:
+    def _format_public_line(self, store: DatedStore) -> str:
+        directory = self._find_plain_copy(store)
+        return format_line(store.entry, f"{directory}/**" if directory else PLACEHOLDER)
+
+    def _find_plain_copy(self, store: DatedStore) -> str:
+        """Return the store's name, in the form in which a directory of loose files has it; empty if none does."""
+        if store.is_database:
+            return ""
+        names = [PurePosixPath(key).name for key in (store.entry, *store.keys)]
+        for name in filter(None, [*names, names[0].partition("_")[2]]):
+            inside = [group for group in self._groups if name in group.directories]
+            backups = [group for group in inside if group.may_be_backup]
+            if len(backups) < len(inside) and not any(group.seems_written_for(name) for group in backups):
+                return name
+        return ""
+
+    def _guess_pattern(self, store: DatedStore) -> str:
         group = self._choose(store)
-        pattern = group.pattern if group else "PATTERN"
         if group and store.is_database and (dumps := list_bundled_dumps(group.newest.path)):
-            pattern += f"/{derive_pattern(dumps[0].file.path)}"
-        return format_line(store.entry, pattern)
+            return f"{group.pattern}/{derive_pattern(dumps[0].file.path)}"
+        return group.pattern if group else ""
 
     def _choose(self, store: DatedStore) -> FileGroup | None:
         """Return the newest group that is named after the store, its newest dump, or the only repository or group."""
@@ -169,6 +212,11 @@ def describe_missing_queries(declared: DeclaredData) -> Iterator[MissingProof]:
 
 def _suggest_query(store: DatedStore) -> str:
     return f"{{service: {quote_key(store.entry)}, exec: COMMAND, min: NUMBER}}"
+
+
+def suggest_lines(lines: Iterable[str]) -> Message:
+    """Return a suggestion for the placeholder, from entries of `data.backup_files`."""
+    return message("The backup's files suggest `backup_files: {lines}`.", lines="{" + ", ".join(lines) + "}")
 
 
 def format_line(entry: str, pattern: str) -> str:

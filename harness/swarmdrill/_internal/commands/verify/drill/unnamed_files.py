@@ -3,19 +3,24 @@
 Opening a file is not using it: a restore may fetch the whole destination. So an old file never fails here.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill import dumps
 from swarmdrill._internal.commands.verify.drill.ages import AgeReport, RestoreTrace, format_time
 from swarmdrill._internal.commands.verify.drill.backup_files import BackupFile
 from swarmdrill._internal.commands.verify.drill.named_files import is_unfinished
-from swarmdrill._internal.commands.verify.drill.suggestions import MAX_GROUPS, FileGroup, format_line
+from swarmdrill._internal.commands.verify.drill.suggestions import (
+    MAX_GROUPS,
+    PLACEHOLDER,
+    FileGroup,
+    format_line,
+    suggest_lines,
+)
 from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.request.age_entries import SWARM_STATE
 
 _WATCHED_PER_GROUP = 40
-_MAX_SHOWN = 5
 
 
 class UnnamedFiles:
@@ -44,7 +49,7 @@ class UnnamedFiles:
             is_chosen = len(opened) < len(group.files)
             may_be_loaded = bool(opened) and (is_chosen or group in self._recent)
             if may_be_loaded and is_unfinished(group.files[group.files.index(opened[0]) :]):
-                report.failures.append(dumps.report_unfinished_dump(str(opened[0].path)))
+                report.failures.append(dumps.report_unfinished_dump(_describe_file(opened[0])))
         return report
 
     def check_ages(self, trace: RestoreTrace, oldest_dump: float, *, is_state_unknown: bool) -> AgeReport:
@@ -62,27 +67,36 @@ class UnnamedFiles:
                 continue
             is_chosen = len(opened) < len(group.files)  # it took one night of several, so it did not just fetch them
             if group.is_dump and is_chosen and opened[0].written < oldest_dump:
-                report.missing_proof += _ask_for_pattern(group, opened[0], "DATABASE")
+                report.add(_ask_for_pattern(group, opened[0], "DATABASE"))
             elif group in self._old and group.is_sealed and is_state_unknown:
-                report.missing_proof += _ask_for_pattern(group, opened[0], SWARM_STATE)
+                report.add(_ask_for_pattern(group, opened[0], SWARM_STATE))
             elif group in self._old:
-                others.append(str(opened[0].repository or opened[0].path))
+                others.append(opened[0])
         if others:
             report.notes.append(_describe_others(others))
         return report
 
 
-def _ask_for_pattern(group: FileGroup, file: BackupFile, entry: str) -> Iterator[MissingProof]:
-    why = message("The restore opened this file from {day}, which no pattern names", day=format_time(file.written))
+def _describe_file(file: BackupFile) -> Message:
+    """Identify a file by its time. Its name may be a user's."""
+    return message("a file from {day} in {path}", day=format_time(file.written), path=file.public_directory)
+
+
+def _ask_for_pattern(group: FileGroup, file: BackupFile, entry: str) -> AgeReport:
+    why = message("The restore opened this file, which no pattern names")
     next_step = message(
         "Add its pattern to data.backup_files, as in `{line}`. If it is meant to be that old, pass --exclude=PATTERN.",
-        line=format_line(entry, group.pattern),
+        line=format_line(entry, PLACEHOLDER),
     )
-    yield MissingProof(str(file.repository or file.path), why, next_step)
+    missing = MissingProof(_describe_file(file), why, next_step)
+    return AgeReport(missing_proof=[missing], suggestions=[suggest_lines([format_line(entry, group.pattern)])])
 
 
-def _describe_others(paths: Sequence[str]) -> Message:
+def _describe_others(files: Sequence[BackupFile]) -> Message:
     return message(
-        "Old files that the restore opened are not judged unless data.backup_files names them: {files:,}",
-        files=[*paths[:_MAX_SHOWN], *(["..."] if len(paths) > _MAX_SHOWN else [])],
+        "Old files that the restore opened are not judged unless data.backup_files names them: {count} in {paths:,}, "
+        "the oldest from {day}",
+        count=len(files),
+        paths=dict.fromkeys(file.public_directory for file in files),
+        day=format_time(min(file.written for file in files)),
     )
