@@ -31,6 +31,7 @@ from swarmdrill._internal.base import directories, locations, secret_values
 from swarmdrill._internal.host import client, kernel, libvirt, pitfalls, support, tools
 from swarmdrill._internal.host.setup import sudo
 from swarmdrill._internal.lab.machines.containers import provider
+from swarmdrill._internal.request import private_inputs
 
 CHECKOUT = Path(fakes.__file__).resolve().parents[2]
 # The modules whose tests get the marker `slow`, and so run in `make integration` instead of `make test`.
@@ -119,6 +120,7 @@ def a_bare_host(environment_is_left: None, monkeypatch: pytest.MonkeyPatch, tmp_
     """
     monkeypatch.setattr(client, "pin_path", lambda: tmp_path / "nothing-chosen" / "docker")
     monkeypatch.setattr(locations, "user_state_directories", list)
+    monkeypatch.setattr(private_inputs, "_select_ignored", lambda files: set())  # it runs git
     monkeypatch.setattr(tools, "ADMIN_DIRECTORIES", ())
     monkeypatch.setattr(tools, "DEBIAN_KEYRING", tmp_path / "no-keyring")
     monkeypatch.setattr(pitfalls, "APPARMOR_PROFILES", tmp_path / "no-apparmor")

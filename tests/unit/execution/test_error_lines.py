@@ -137,7 +137,7 @@ def test_usage_text_holds_no_errors() -> None:
 def step_run(command: str, machine: str, *lines: str, exit_code: int = 0) -> StepRun:
     """Return the run of a backup step in whose output these error `lines` were found."""
     result = CommandExit(exit_code, interruption=NO_MESSAGE, output_tail="", error_lines=lines)
-    return StepRun("backup", machine, Step(run=command), result, started_at=0, ended_at=1)
+    return StepRun("backup", machine, Step(run=command, name=command), result, started_at=0, ended_at=1)
 
 
 def test_errors_repeated_in_both_backups_and_on_several_machines_are_listed_once() -> None:

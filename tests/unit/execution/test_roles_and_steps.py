@@ -114,7 +114,7 @@ def test_failure_skips_later_steps_only_on_its_machine(
 )
 def test_failure_ends_a_restore_on_every_machine(step: Step, expected: int, events: list[str]) -> None:
     runner = StepRunner({})
-    runner.run("restore", [step, Step(run="b", on="client")], ROLES)
+    runner.run("restore", [step, Step(run="b", name="b", on="client")], ROLES)
     all_events = ["fail on manager1", "fail on manager2", "fail on manager3", "b on client"]
     assert sorted(events) == sorted(all_events[:expected])
     assert runner.remarks == ["`b` was skipped, because an earlier step failed on manager2"] * (not step.allow_failure)

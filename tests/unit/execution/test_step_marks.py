@@ -39,7 +39,7 @@ def roles(tmp_path: Path, fake_time: FakeClock) -> Iterator[MachineRoles]:
 
 @pytest.mark.parametrize(("phase", "warnings"), [("provision", 1), ("prepare", 1), ("backup", 0), ("restore", 0)])
 def test_allowed_failure_is_marked_as_failed_and_the_next_step_runs(phase, warnings, roles, marks):
-    steps = [Step(run=line, on="manager1", allow_failure=True) for line in ("cat /missing", "true")]
+    steps = [Step(run=line, name=line, on="manager1", allow_failure=True) for line in ("cat /missing", "true")]
     runner = StepRunner({})
     runner.run(phase, steps, roles)
     assert marks == [StepStatus.FAILED, StepStatus.OK]
@@ -48,7 +48,9 @@ def test_allowed_failure_is_marked_as_failed_and_the_next_step_runs(phase, warni
 
 def test_failed_setup_step_does_not_mark_the_lab_as_broken(roles, marks):
     with pytest.raises(UsageProblem), trace.phase("restore"):
-        require_steps_succeeded(StepRunner({}).run("provision", [Step(run="cat /missing", on="manager1")], roles))
+        require_steps_succeeded(
+            StepRunner({}).run("provision", [Step(run="cat /missing", name="cat /missing", on="manager1")], roles)
+        )
     assert marks == [StepStatus.FAILED, StepStatus.FAILED]
 
 

@@ -163,7 +163,7 @@ def test_only_new_files_count_as_a_backup(files: list[BackupFile], state_expecte
 def backup_step_run(exit_code: int | None, *, allow_failure: bool = False) -> StepRun:
     """Return the run of a two-line step that printed "one" and "two". Without an exit code, it timed out."""
     interruption = message("timed out after 5 s") if exit_code is None else NO_MESSAGE
-    step = Step(run="./backup.sh\ntrue", allow_failure=allow_failure)
+    step = Step(run="./backup.sh\ntrue", name="./backup.sh ...", allow_failure=allow_failure)
     result = CommandExit(exit_code, interruption, output_tail="one\ntwo\n")
     return StepRun("backup", "manager1", step, result, BEGAN, ENDED)
 
@@ -251,10 +251,10 @@ def test_an_archive_with_a_wrong_checksum_is_damaged(tmp_path: Path) -> None:
     assert "CRC" in archives.find_archive_damage(tmp_path / "swarm.tgz")
 
 
-@pytest.mark.parametrize(("name", "title"), [(None, "./job.sh"), ("copy\nthe state", "copy the state")])
-def test_a_failed_step_is_reported_by_its_name_with_its_command_as_evidence(name, title):
+@pytest.mark.parametrize(("name", "title"), [(None, "step"), ("copy\nthe state", "copy the state")])
+def test_a_failed_step_is_reported_by_its_name_and_never_by_its_command(name, title):
     result = CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail="")
     run = StepRun("backup", "manager1", Step(run="./job.sh", name=name), result, started_at=0, ended_at=1)
     (reason,) = backup_checks.check_steps([run])
     assert reason.text == f"backup: `{title}`: exit status 1"
-    assert reason.evidence == ("$ ./job.sh",)
+    assert reason.evidence == (f"$ # {title}",)

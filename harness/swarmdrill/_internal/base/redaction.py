@@ -69,10 +69,11 @@ _QUOTED_ENV_LINE = re.compile(
     r"|(?<=variable ')().*(?=' (?:contains|has) white ?spaces)|(?<=no variable name on line ')().*(?=')"
 )
 # bash repeats a command after a syntax error, and each command of a pipeline that a signal has ended.
-_REPEATED_COMMAND = re.compile(
-    r"(?m)(: line \d+: (?=`.*'\r?$)|: line \d+: +\d+ [A-Z][\w /]*?(?:  +|(?= \(core dumped))(?=\S)"
-    r"|^ +\d+ [A-Z][\w /]*? +(?:\(core dumped\) )?\| )[^\r\n]*"
+_JOB_STATE = (
+    r"\d+ (?:Done|Exit \d+|Killed|Terminated|Aborted|Hangup|Quit|Broken pipe|Segmentation fault|Bus error"
+    r"|Illegal instruction|Floating point exception|Alarm clock|[\w ]+ limit exceeded) *(?:\(core dumped\) *)?"
 )
+_REPEATED_COMMAND = re.compile(rf"(?m)(: line \d+: (?=`.*'\r?$)|: line \d+: +{_JOB_STATE}|^ +{_JOB_STATE}\| )[^\r\n]+")
 
 
 def redact(text: str) -> str:

@@ -42,11 +42,9 @@ def install_units(machine: Machine) -> None:
     """Install the templates and the terminal. systemd reads a template for each new instance, so it needs no reload."""
     for name in _UNITS:
         machine.shell.quietly(f"cat > /etc/systemd/system/{name}", (_SCRIPTS / name).read_text(encoding="utf-8"))
-    machine.shell.quietly(
-        f"set -e; mkdir -p {_WANTS_DIR}; install -d -m 0700 {_DISK_DIR}; "
-        f"cat > {TERMINAL_PROGRAM}; chmod +x {TERMINAL_PROGRAM}",
-        (_SCRIPTS / "run-in-terminal").read_text(encoding="utf-8"),
-    )
+    machine.shell.quietly(f"mkdir -p {_WANTS_DIR}; install -d -m 0700 {_DISK_DIR}")
+    terminal = (_SCRIPTS / "run-in-terminal").read_text(encoding="utf-8")
+    machine.shell.quietly(f"set -e; cat > {TERMINAL_PROGRAM}; chmod +x {TERMINAL_PROGRAM}", terminal)
 
 
 def next_step_name() -> str:

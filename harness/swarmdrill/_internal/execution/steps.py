@@ -278,8 +278,8 @@ def run_shell_line(
     secret_values.remember_variables(variables)
     environment = {**ROOT_VARIABLES, **variables}
     exports = "\n".join(f"export {name}={shlex.quote(value)}" for name, value in environment.items())
-    # If a signal ends the command, this shell prints its source. So that names only the argument.
-    call = f'set -- {shlex.quote(line)}\n/bin/bash -c "$1"'
+    # If a signal ends the command, this shell prints its source. So that names only the arguments.
+    call = f'set -- -c {shlex.quote(line)}\n/bin/bash "$@"'
     script = f"{exports}\nmkdir -p {PROCEDURE_DIRECTORY}\ncd {PROCEDURE_DIRECTORY}\n{call}"
     started = time.monotonic()
     name = next_step_name()

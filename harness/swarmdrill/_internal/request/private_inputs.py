@@ -18,7 +18,7 @@ from swarmdrill._internal.request.secret_sources import ENV_FILE_NAME, LOCATION
 # `NAME=value`, `${NAME:-value}`, or `name: value`. A value that is computed, or is a list or mapping, does not match.
 _LITERAL_SETTING = re.compile(
     r"""(?<![\w.$-])(?P<name>[\w.-]+)["']?[ \t]*(?P<separator>:[-=]|=|:(?=[ \t"]))[ \t]*"""
-    r"""(?=(?P<value>'[^'\n]+|"[^"\n$`]+"|[^\s"'$`([{#][^\s,;}]*))"""
+    r"""(?=(?P<value>'[^'\n]+|"[^"\n$`]+"|[^\s"'$`([{}#][^\s,;}]*))"""
 )
 _URL_QUERY = re.compile(r"(://[^\s?]*\?)[^\s'\"$]*=[^\s'\"$]+")
 _COMMENT_LINE = re.compile(r"(?m)^[ \t]*#.*")

@@ -34,7 +34,7 @@ def fake_monitor(**answers_by_machine: str) -> Any:
 
     Each request is sent 1 ms late, and the request with index n takes n ms.
     """
-    probe = Probe(http=PROBE_URL)
+    probe = Probe(name=PROBE_URL, http=PROBE_URL)
     samples = {f"{probe.name} on {name}": parse_samples(answers) for name, answers in answers_by_machine.items()}
     return SimpleNamespace(
         interval_factor=1,
@@ -56,7 +56,7 @@ class TestRequests:
 
     @pytest.mark.parametrize(("answers", "seconds"), [("..xxxx....", 0.4), ("..........", 0)])
     def test_outage_of_a_tcp_probe_counts(self, answers: str, seconds: float) -> None:
-        monitor, probe = fake_monitor(one=".........."), Probe(tcp="{node}:5432")
+        monitor, probe = fake_monitor(one=".........."), Probe(name="tcp://{node}:5432", tcp="{node}:5432")
         monitor.probe_names[probe] = probe.name
         monitor.network_probe_names.append(f"{probe.name} on one")
         monitor.samples()[f"{probe.name} on one"] = parse_samples(answers)

@@ -4,6 +4,7 @@ import gzip
 import io
 import json
 import os
+import re
 import tarfile
 from dataclasses import dataclass
 from pathlib import Path
@@ -81,7 +82,23 @@ class Result:
 
     @property
     def failed_files(self):
-        return [failure.text.split()[0].removeprefix("b/") for failure in self.verdict.report.failures]
+        """The file of each failure, which only the private lines name."""
+        files = []
+        for failure in self.verdict.report.failures:
+            prefix = f"newest match of {failure.text.split()[0]}: "
+            names = [line.removeprefix(prefix) for line in self.verdict.private_names if line.startswith(prefix)]
+            names = names or re.findall(r"unfinished dump (\S+)\.", self.suggestions)
+            files.append(names[0].removeprefix("b/"))
+        return files
+
+    @property
+    def suggestions(self):
+        return " ".join(self.verdict.report.suggestions)
+
+    @property
+    def public_text(self):
+        report = self.verdict.report
+        return repr([report.failures, report.missing_proof, report.notes])
 
     @property
     def advice(self):
@@ -224,15 +241,16 @@ def test_each_node_that_the_restore_reads_needs_its_own_recent_file(check, opene
     assert (result.status, len(result.verdict.report.notes)) == (status, notes)
 
 
-@pytest.mark.parametrize(("days", "failed"), [(0, []), (3, ["n1/snapshots/*"])])
+@pytest.mark.parametrize(("days", "failed"), [(0, []), (3, ["snapshots/* in b/n1"])])
 def test_each_restic_repository_needs_a_recent_run(check, days, failed):
-    assert check(volume("snapshots/*"), restic("n1", 30, days) | restic("n2", 0)).failed_files == failed
+    report = check(volume("snapshots/*"), restic("n1", 30, days) | restic("n2", 0)).verdict.report
+    assert [failure.text.partition(" (")[0] for failure in report.failures] == failed
 
 
 @pytest.mark.parametrize(("days", "status"), [(0, GOOD), (3, FAILED)])
 def test_borg_repository_needs_a_recent_run(check, days, status):
     files = {"config": 300, "data/0/17": days, "index.17": days, "log": 0}
-    assert 'uploads: "index.*"' in check({"volumes": ["uploads"]}, files).advice
+    assert 'uploads: "index.*"' in check({"volumes": ["uploads"]}, files).suggestions
     assert check(volume("index.*"), files).status == status
 
 
@@ -300,7 +318,7 @@ def test_restore_may_open_a_copy_of_the_newest_match(check):
 def test_pattern_without_a_match_is_not_proven_and_lists_the_files(check):
     result = check(database("dump-*.sql"), FRESH_DUMP)
     assert (result.status, result.days, result.needs_lab) == (NOT_PROVEN, None, True)
-    assert "shop-*.sql.gz" in result.advice
+    assert "shop-*.sql.gz" in result.suggestions
 
 
 @pytest.mark.parametrize(
@@ -336,10 +354,44 @@ def test_every_listed_store_needs_evidence_before_a_lab_boots(check, data, undat
     assert result.days == (None if undated else 0)
 
 
-def test_lines_to_add_name_no_file_of_a_user(check):
-    files = {"uploads/salaries.pdf": (0, b"%PDF\0"), "uploads/notes.txt": 0}
-    assert "salaries" not in check({"volumes": ["uploads"]}, files).advice
-    assert check(volume("uploads/**"), dict.fromkeys(files, 3)).failed_files == ["uploads/**"]
+UPLOADS = {
+    "uploads/staff/PRIVATE.pdf": b"%PDF\0",
+    "uploads/staff/PRIVATE.tgz": bundle({"PRIVATE.sql": (9, CUT)}),
+    "uploads/staff/PRIVATE.sql": CUT,
+    "uploads/PRIVATE.age": ENCRYPTED,
+}
+
+
+def test_plain_copy_with_an_uploaded_archive_gets_the_pattern_of_its_directory(check):
+    result = check({"volumes": ["uploads"]}, {name: (0, content) for name, content in UPLOADS.items()}, opened=[])
+    assert '{uploads: "uploads/**"}' in result.advice
+    assert "PRIVATE" not in result.public_text + result.suggestions
+
+
+def test_directory_of_nightly_archives_is_no_plain_copy(check):
+    files = {"uploads/2027-01-04.tgz": (0, bundle({"a": (0, b"a")})), "uploads/job.log": 0, "uploads/sums": 0}
+    result = check({"volumes": ["uploads"]}, files)
+    assert '{uploads: "PATTERN"}' in result.advice
+    assert '{uploads: "uploads/*.tgz"}' in result.suggestions
+
+
+@pytest.mark.parametrize("days", [0, 3])
+@pytest.mark.parametrize("opened", [None, [], ["uploads/staff/PRIVATE-older.pdf"]])
+@pytest.mark.parametrize(
+    "data",
+    [{"databases": ["db"]}, QUERIED, database("*.tgz"), database("*.tgz/*.sql"), database("absent"), volume("*.pdf")],
+)
+def test_no_result_names_a_file_of_a_user(check, data, opened, days):
+    files = {name: (days, content) for name, content in UPLOADS.items()}
+    result = check(data, files | {"uploads/staff/PRIVATE-older.pdf": 5}, opened=opened, restores_state=True)
+    assert "PRIVATE" not in result.public_text
+
+
+def test_old_match_is_given_by_its_pattern_count_and_time(check):
+    result = check(volume("uploads/*.pdf"), {"uploads/salaries.pdf": 3, "uploads/notice.pdf": 4})
+    (failure,) = result.verdict.report.failures
+    assert failure.text.startswith("uploads/*.pdf in b (match 1 of 2, from 2027-01-01 12:00 UTC) is the newest")
+    assert result.failed_files == ["uploads/salaries.pdf"]
 
 
 def test_verdict_names_databases_without_a_query_and_waived_stores(check):
@@ -365,16 +417,16 @@ def test_accept_unproven_is_neither_offered_for_age_nor_waives_it(check):
 
 
 def test_lines_for_a_database_pass_a_backup_of_an_idle_weekend(check):
-    advice = check({"databases": ["db"]}, FRESH_DUMP).advice
-    assert 'db: "shop-*.sql.gz"' in advice
-    assert "max_age" not in advice
+    result = check({"databases": ["db"]}, FRESH_DUMP)
+    assert 'db: "shop-*.sql.gz"' in result.suggestions
+    assert "max_age" not in result.advice
     assert check(database("shop-*.sql.gz"), FRESH_DUMP, row_days=2.4).status == GOOD
 
 
 def test_lines_for_a_repository_beside_other_files_name_its_snapshots(check):
     files = restic("repo", 0, 1) | {"repo-check.tar.gz": (0, gzip.compress(b"log"))}
-    assert 'db: "snapshots/*"' in check({"databases": ["db"]}, restic("repo", 0, 1)).advice
-    assert "snapshots/*" in check({"databases": ["db"]}, files).advice
+    assert 'db: "snapshots/*"' in check({"databases": ["db"]}, restic("repo", 0, 1)).suggestions
+    assert "snapshots/*" in check({"databases": ["db"]}, files).suggestions
 
 
 @pytest.mark.parametrize("pattern", ["blog-*", "retired"])
@@ -430,7 +482,9 @@ def test_unfinished_dump_that_nothing_names_or_opens_is_not_judged(check):
 def test_old_dump_without_a_pattern_gets_a_note(check, name):
     result = check(QUERIED, {name: (90, gzip.compress(DUMP)), "images.tar": 90, **FRESH_DUMP})
     assert (result.status, result.days) == (GOOD, 0)
-    assert [note.endswith(f": b/{name}") for note in result.verdict.report.notes] == [True]
+    assert [
+        note.endswith(": 1 in b, the oldest from 2026-10-06 12:00 UTC") for note in result.verdict.report.notes
+    ] == [True]
 
 
 @pytest.mark.parametrize(
@@ -442,7 +496,7 @@ def test_old_dump_that_the_restore_chooses_needs_a_pattern(check, opened, status
     files = {"blog-2026-11-01.sql": (64, DUMP), "blog-2026-11-02.sql": (63, DUMP), **FRESH_DUMP}
     result = check(QUERIED, files, opened=[*opened, *FRESH_DUMP])
     assert result.status == status
-    assert ('"blog-*.sql"' in result.advice) == (status == NOT_PROVEN)
+    assert ('"blog-*.sql"' in result.suggestions) == (status == NOT_PROVEN)
 
 
 @pytest.mark.parametrize(
@@ -466,7 +520,7 @@ def test_old_encrypted_state_does_not_pass(check, days, entries, status):
 )
 def test_dump_inside_a_fresh_bundle_is_judged(check, dump, as_a_whole, inside):
     files = {"night-2027-01-04.tgz": (0, bundle({"uploads/a": (90, b"photo"), "db/shop.sql": dump}))}
-    assert 'db: "night-*.tgz/db/shop.sql"' in check({"databases": ["db"]}, files).advice
+    assert 'db: "night-*.tgz/db/shop.sql"' in check({"databases": ["db"]}, files).suggestions
     assert check(database("night-*.tgz"), files).status == as_a_whole
     assert check(database("night-*.tgz/db/shop.sql"), files).status == inside
     assert check(volume("night-*.tgz"), files).status == GOOD

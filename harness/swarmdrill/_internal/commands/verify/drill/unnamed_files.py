@@ -50,6 +50,7 @@ class UnnamedFiles:
             may_be_loaded = bool(opened) and (is_chosen or group in self._recent)
             if may_be_loaded and is_unfinished(group.files[group.files.index(opened[0]) :]):
                 report.failures.append(dumps.report_unfinished_dump(_describe_file(opened[0])))
+                report.suggestions.append(message("Look at the unfinished dump {file}.", file=opened[0].path))
         return report
 
     def check_ages(self, trace: RestoreTrace, oldest_dump: float, *, is_state_unknown: bool) -> AgeReport:
