@@ -1,7 +1,7 @@
 """Isolate a drill's lab from other networks, and report what its nodes tried to reach."""
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import UsageProblem
@@ -55,28 +55,36 @@ def configure_name_resolution(lab: Lab, machine: Machine) -> None:
         machine.shell.quietly(f"cat >> /etc/hosts; echo nameserver {gateway} > /etc/resolv.conf", hosts)
 
 
+def read_blocked(lab: Lab) -> Sequence[BlockedAttempt]:
+    """Return what the lab's firewall has blocked, if it has one. Raises LabBroken if that did not stay in place."""
+    if not network_policy.has_firewall(lab):
+        return []
+    provider = registry.provider_of_lab(lab)
+    return provider.blocked(lab.plan()) if isinstance(provider, IsolatingProvider) else []
+
+
+def is_routine(attempt: BlockedAttempt, stacks: Mapping[str, ComposeFile], more_images: Collection[str] = ()) -> bool:
+    """Return whether it is a lookup that Docker itself makes, as for the registry of one of the images."""
+    images = (str(service.get("image")) for stack in stacks.values() for service in stack.services.values())
+    registries = {registry_of(image).partition(":")[0] for image in (*images, *more_images)} | {LOCAL_REGISTRY}
+    return attempt.protocol == "dns" and bool(_ROUTINE_LOOKUP.fullmatch(attempt.target) or attempt.target in registries)
+
+
 def describe_blocked_connections(
-    lab: Lab, stacks: Mapping[str, ComposeFile], advice: Message = ALLOW_LIST_ADVICE, more_images: Iterable[str] = ()
+    lab: Lab, stacks: Mapping[str, ComposeFile], advice: Message = ALLOW_LIST_ADVICE, more_images: Collection[str] = ()
 ) -> list[Message]:
     """Describe what the firewall blocked, one line per target, and add `advice` on how to permit it.
 
     Docker's own lookups of the registries of the stacks' images, and of `more_images`, are left out.
     Raises LabBroken if the firewall did not stay in place.
     """
-    if not network_policy.has_firewall(lab):
+    attempts = read_blocked(lab)
+    if not attempts:
         return []
-    provider = registry.provider_of_lab(lab)
-    if not isinstance(provider, IsolatingProvider):
-        return []
-    plan = lab.plan()
     sources: dict[str, set[str]] = {}  # the names of the nodes that tried to reach each target
-    node_names = {node.address: node.name for node in plan.nodes}
-    images = (str(service.get("image")) for stack in stacks.values() for service in stack.services.values())
-    registries = {registry_of(image).partition(":")[0] for image in (*images, *more_images)} | {LOCAL_REGISTRY}
-    attempts = provider.blocked(plan)
+    node_names = {node.address: node.name for node in lab.plan().nodes}
     for attempt in attempts:
-        is_routine_name = _ROUTINE_LOOKUP.fullmatch(attempt.target) or attempt.target in registries
-        if not (attempt.protocol == "dns" and is_routine_name):
+        if not is_routine(attempt, stacks, more_images):
             source = node_names.get(attempt.source, attempt.source)
             sources.setdefault(f"{attempt.target} ({attempt.protocol})", set()).add(source)
     lines = [message("blocked: {target} from {nodes:,}", target=each, nodes=sorted(sources[each])) for each in sources]

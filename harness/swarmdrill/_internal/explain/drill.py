@@ -6,6 +6,7 @@ from swarmdrill._internal.data.databases.discovery import entries_by_name
 from swarmdrill._internal.explain.advice.diagnosis import add_advice
 from swarmdrill._internal.explain.advice.faults import add_fault_advice, add_faultless_advice
 from swarmdrill._internal.explain.advice.idle_nodes import advise_on_idle_nodes
+from swarmdrill._internal.explain.advice.prompts import add_prompt_advice, describe_unanswered_prompt
 from swarmdrill._internal.explain.advice.volume_names import advise_on_volume_names, list_volumes
 from swarmdrill._internal.explain.blame import assign_blame
 from swarmdrill._internal.explain.scripts import read_commands
@@ -27,6 +28,7 @@ def explain(judgement: Judgement, context: DrillContext, disaster: DisasterName)
     commands = _read_commands(context, "backup", "restore")
     entries = entries_by_name(context.declared)
     findings = add_advice(findings, checkpoints, runs, commands, disaster.value, entries=entries)
+    findings = add_prompt_advice(findings, describe_unanswered_prompt(runs, context.request.drill))
     if checkpoints and any(finding.cause in DATA_CAUSES for finding in findings):
         stores = checkpoints[-1].baseline.data.stores
         findings = advise_on_volume_names(findings, stores, list_volumes(context.cluster))
@@ -43,7 +45,9 @@ def explain_faults(
     judgement = add_fault_advice(judgement, _read_commands(context, "backup"))
     runs, commands = context.step_runner.runs, _read_commands(context, "backup", "restore")
     entries = entries_by_name(context.declared)
-    return add_faultless_advice(judgement, recording, runs, commands, disaster.value, entries=entries)
+    judgement = add_faultless_advice(judgement, recording, runs, commands, disaster.value, entries=entries)
+    prompt_advice = describe_unanswered_prompt(runs, context.request.drill)
+    return replace(judgement, failures=tuple(add_prompt_advice(judgement.failures, prompt_advice)))
 
 
 def _read_commands(context: DrillContext, *phases: str) -> str:

@@ -13,6 +13,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsagePr
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, summarize_error
 from swarmdrill._internal.base.phases import Stage
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
+from swarmdrill._internal.execution.program_inventory import record_programs
 from swarmdrill._internal.execution.roles import MachineRoles, wait_for_leader
 from swarmdrill._internal.judge.data_model import DataBaseline
 from swarmdrill._internal.lab.machines import vagrant
@@ -86,6 +87,7 @@ class DisasterTarget:
 def cause_disaster(disaster: DisasterName, target: DisasterTarget) -> MachineRoles:
     """Cause a disaster and return the new roles. Raises LabBroken if it has no effect or replacements cannot boot."""
     trace.begin_stage(Stage.BREAK)
+    record_programs(target.roles)
     with trace.phase("disaster: {disaster}", disaster=disaster.value):
         try:
             return _DISASTERS[disaster](target) if isinstance(disaster, Disaster) else _run_custom(disaster, target)

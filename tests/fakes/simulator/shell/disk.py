@@ -254,3 +254,9 @@ def grep_files(_: Simulation, daemon: Daemon, match: re.Match[str], stdin: str) 
     if not matching_paths:
         raise ShellError("")
     return "".join(f"{match[1]}/{path}\n" for path in matching_paths)
+
+
+@shell_command(r"find /usr/bin /usr/sbin .* -executable .*")
+def list_programs(_: Simulation, daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+    """A simulated machine has no programs as files."""
+    return ""

@@ -222,7 +222,7 @@ class RollbackTester:
             context.container_reader.withdraw_excuses(context.cluster.machines)
         restored = run_restore(self._deployment, restore_point)
         if rollback_failures(restored.findings):
-            require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)
+            require_step_needs_met(context.step_runner.runs, context.declared, context.roles, has_drill_failed=True)
         # The backup may also lack writes made while it ran. Tell the monitor that the undone writes are not data loss.
         may_be_undone = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(may_be_undone - restored.surviving_writes)

@@ -3,7 +3,7 @@
 import re
 import socket
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from ipaddress import IPv4Network
 from pathlib import Path
 from typing import ClassVar, Protocol, runtime_checkable
@@ -13,6 +13,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.plan import Plan
 
 LAB_HOST_ENTRY = "host"  # the allow-list entry for the lab's host, at its address on the lab's network
+_MAX_RECORDED_TIMES = 100  # MAX_REPEATS in lab-firewall
 _DESTINATION_PATTERN = r"(?P<host>[0-9./]+|(?:[\w-]{1,63}\.)*[\w-]{1,63})(?::(?P<port>[0-9]{1,5}))?"
 
 
@@ -59,6 +60,12 @@ class BlockedAttempt:
     source: str
     protocol: str
     target: str
+    times: Sequence[float] = field(default=(), compare=False)  # Unix times, at most one a second
+
+    @property
+    def is_frequent(self) -> bool:
+        """Whether it was made so often that the firewall records no more of its times."""
+        return len(self.times) >= _MAX_RECORDED_TIMES
 
 
 @runtime_checkable

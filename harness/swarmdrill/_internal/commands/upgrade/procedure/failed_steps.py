@@ -40,7 +40,7 @@ def blame_failed_step(
     texts = [*dict.fromkeys(reason.text for reason in reasons)]
     if any(run.result.connection_lost for run in runs) and not rebooted:
         raise LabBroken(join_messages(texts))
-    require_step_needs_met(runs, context.declared)
+    require_step_needs_met(runs, context.declared, context.roles)
     require_healthy_lab(context.cluster, texts, reasons=rollback_failures(reasons))
     bugs = [*read_drill_health(context.cluster, reasons, runs).docker]
     bugs += [*_find_misnamed_nodes(runs, sightings, node_ids)] or _find_passing_duplicates(context, runs)

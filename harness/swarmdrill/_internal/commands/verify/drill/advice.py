@@ -6,12 +6,14 @@ from dataclasses import replace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill.absent_paths import advise_on_absent_path
 from swarmdrill._internal.commands.verify.drill.layout import BackupPart
-from swarmdrill._internal.commands.verify.drill.privacy import DAMAGED, paraphrase_error
+from swarmdrill._internal.commands.verify.drill.privacy import DAMAGED, Concealer, paraphrase_error
 from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.explain.advice.diagnosis import advise_on_errors, join_sentences
+from swarmdrill._internal.explain.advice.prompts import add_prompt_advice, describe_unanswered_prompt
 from swarmdrill._internal.judge.expectation_model import QueryOutcome
 from swarmdrill._internal.judge.observation import Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.request.drill_file import LoadedDrill
 
 # The advice that differs from that of `certify`, which has a baseline and shows the steps' output.
 _ADVICE = {
@@ -46,6 +48,16 @@ def explain_findings(
 ) -> list[Reason]:
     """Return the findings, with the advice that the steps' errors and the last observation give."""
     return [replace(finding, specific_advice=_advise(finding, runs, now, parts)) for finding in findings]
+
+
+def advise_on_prompts(
+    findings: Sequence[Reason], runs: Sequence[StepRun], drill: LoadedDrill, concealer: Concealer
+) -> list[Reason]:
+    """Add the advice for a step that got no answer. That comes from the drill's scripts, so it is public."""
+    advice = describe_unanswered_prompt(runs, drill)
+    if advice:
+        concealer.declare_public(advice)
+    return add_prompt_advice(findings, advice)
 
 
 def _advise(

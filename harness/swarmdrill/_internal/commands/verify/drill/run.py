@@ -17,7 +17,7 @@ from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, summarize_error
 from swarmdrill._internal.base.note_kinds import NoteKind
 from swarmdrill._internal.commands.verify.drill import machines
-from swarmdrill._internal.commands.verify.drill.advice import explain_findings
+from swarmdrill._internal.commands.verify.drill.advice import advise_on_prompts, explain_findings
 from swarmdrill._internal.commands.verify.drill.copying import container_name, require_unchanged, supply_backup
 from swarmdrill._internal.commands.verify.drill.damage import with_earlier_damage
 from swarmdrill._internal.commands.verify.drill.data import NewestFile, watch_removed_containers
@@ -36,6 +36,7 @@ from swarmdrill._internal.commands.verify.drill.request import (
 )
 from swarmdrill._internal.commands.verify.drill.scope import list_passed_checks
 from swarmdrill._internal.commands.verify.drill.sizes import SizeReader
+from swarmdrill._internal.commands.verify.drill.step_needs import require_restore_needs_met
 from swarmdrill._internal.commands.verify.drill.verdict import (
     REAL_BACKUP_CHECKS,
     Judgement,
@@ -66,7 +67,6 @@ from swarmdrill._internal.observe.recovery.wait import wait_for_recovery
 from swarmdrill._internal.pipeline.backup_checks import check_log_positions
 from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.pipeline.raft_starts import RaftStarts
-from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
 from swarmdrill._internal.preflight.share_checks import describe_emulated_shares
 from swarmdrill._internal.request.declared import DeclaredData
 
@@ -214,7 +214,7 @@ def _restore_and_judge(
     findings = [*step_findings, *checkpoint.assess().failures] if checkpoint else step_findings
     concealer.declare_public(*(each.title for each in step_runs))
     concealer.declare_public(*((str(part.source), part.target) for part in request.parts))
-    require_step_needs_met(step_runs, declared, has_drill_failed=bool(without_warnings(findings)))
+    require_restore_needs_met(step_runs, declared, roles, concealer, has_failed=bool(without_warnings(findings)))
     last_seen = checkpoint.observation if checkpoint else None
     limitations += blame_placeholders(request.placeholders, without_warnings(findings), step_runs, last_seen)
     recording = Recording(
@@ -225,7 +225,8 @@ def _restore_and_judge(
     )
     outcome.recording = concealer.conceal_record(recording).dump()
     judgement = judge_restore(recording, limitations, read_proof_rule(declared))
-    judgement = replace(judgement, findings=explain_findings(judgement.findings, step_runs, last_seen, request.parts))
+    explained = explain_findings(judgement.findings, step_runs, last_seen, request.parts)
+    judgement = replace(judgement, findings=advise_on_prompts(explained, step_runs, request.drill, concealer))
     not_covered = _list_not_checked(declared, checkpoint.observation) if checkpoint else ()
     replaced = [machine.name for machine in cluster.machines] if request.starts_bare else roles.replacement_names
     assumptions = [*_describe_shares(request, cluster), *describe_assumed_logins(roles, replaced, restore_began)]

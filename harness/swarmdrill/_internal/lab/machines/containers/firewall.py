@@ -1,6 +1,7 @@
 """Run the script `lab-firewall` in a container on the host's network, so that isolating a lab needs no sudo."""
 
 import json
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -65,7 +66,10 @@ def read_blocked_attempts(host: Host, plan: Plan) -> list[BlockedAttempt]:
         lines = host.docker("exec", container_name(plan.id), *_RUN_SCRIPT, "report").splitlines()
     except ClientFailed as error:
         raise LabBroken(message("Cannot confirm that the lab stayed isolated: {why}", why=error.stderr)) from None
-    return [BlockedAttempt(*line.split()) for line in lines]
+    times = defaultdict[tuple[str, str, str], list[float]](list)
+    for source, protocol, target, *moment in map(str.split, lines):
+        times[source, protocol, target] += map(float, moment)
+    return [BlockedAttempt(*attempt, times=moments) for attempt, moments in times.items()]
 
 
 def stop(host: Host, lab: str) -> None:

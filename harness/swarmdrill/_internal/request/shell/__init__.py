@@ -1,0 +1,1 @@
+"""Read shell scripts without running them, to guess what a step needs from its machine."""
