@@ -41,12 +41,20 @@ _HELP_HINT = re.compile(r"(Try|See|Run) \W.* (--help|-h)\b")
 _DIAGNOSTIC = re.compile(r"(?:\S*/)?(?P<program>[a-z][\w.-]*|Error[\w ]*|ERROR|FATAL|Fatal): \S")  # `program: message`
 _BANNER_LINES = 3  # a program may print its version between its error and its usage text
 WARNING_WORD = re.compile(r"\bwarning\b", re.IGNORECASE)
+_NOTICE_WORD = re.compile(r"(?i)\b(warn|notice|note|info|hint)[:\]]|deprecat")
+_STATES_FAILURE = re.compile(r"(?i)error|exception|fatal|panic|fail|can(no|')t|denied|refused|no such|no space|: \S")
 # What correct dumps and restores print too. A new server already has the image's own role and database.
 _EXPECTED_ERRORS = re.compile(
     r'(role|database) "[^"]+" already exists|schema "public" already exists|current user cannot be dropped'
     r"|cannot drop the currently open database|does not exist, skipping"
     r"|Using a password (on|with) .*command line|\b0 document\(s\) failed"
     r"|A partial dump from a server that has GTIDs"  # which MySQL has by default from 9.5
+)
+# What Docker prints in any lab, because no registry answers, or because of the host's kernel.
+_LAB_NOTICES = re.compile(
+    r"could not be accessed on a registry to record|^its digest\. Each node will access|^possibly leading to different"
+    r"|^versions of the image\.$|^unable to pin image \S+ to digest|^WARNING: (No \w+ [\w .]*support$|bridge-nf-call)"
+    r"|^WARNING: Support for cgroup v1|^Since --detach=false was not|^In a future release, --detach=false"
 )
 
 
@@ -65,7 +73,7 @@ def quote_failure(output_tail: str, error_lines: Sequence[str]) -> str:
 
 
 def _drop_help(lines: Sequence[str]) -> tuple[list[str], set[str]]:
-    """Return the lines without programs' usage texts, and the complaints that those texts followed.
+    """Return the lines without Docker's routine notices and programs' usage texts, and the complaints before those.
 
     A usage text that follows no complaint keeps its first line, which is then the error itself.
     """
@@ -73,6 +81,8 @@ def _drop_help(lines: Sequence[str]) -> tuple[list[str], set[str]]:
     complaints = set()
     is_in_usage = False
     for line in filter(str.strip, lines):
+        if _LAB_NOTICES.search(line):
+            continue
         if _HELP_HINT.match(line) and kept:
             complaints.add(kept[-1])
         elif usage := _USAGE.match(line):
@@ -126,6 +136,11 @@ def _is_error(line: str) -> bool:
 def is_harmless(line: str) -> bool:
     """Whether a correct procedure prints this error too."""
     return bool(_EXPECTED_ERRORS.search(line))
+
+
+def is_notice(line: str) -> bool:
+    """Whether an error line is a warning, or only mentions a problem without stating that something failed."""
+    return bool(WARNING_WORD.search(line) or _NOTICE_WORD.search(line)) or not _STATES_FAILURE.search(line)
 
 
 def hide_traces(output: str) -> str:

@@ -5,14 +5,15 @@ from dataclasses import replace
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.text import collapse_whitespace
-from swarmdrill._internal.execution.error_lines import WARNING_WORD, is_harmless
+from swarmdrill._internal.execution.error_lines import WARNING_WORD, is_harmless, is_notice
 from swarmdrill._internal.execution.steps import StepRun
-from swarmdrill._internal.judge.reasons import Reason, without_warnings
+from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.judge.wording import append_omitted_count
 from swarmdrill._internal.pipeline.outcome import StepErrors
 
 MAX_STEPS = 4
 _MAX_QUOTED_ERRORS = 3
+_STEP_FAILURES = (Cause.STEP_FAILED, Cause.STEP_TIMED_OUT)
 _ErrorKey = tuple[str, str, Sequence[str]]  # a step's phase, title and error lines
 
 
@@ -25,8 +26,9 @@ def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> 
     """
     runs_by_errors: dict[_ErrorKey, list[StepRun]] = {}
     for run in runs:
-        if run.result.error_lines:
-            runs_by_errors.setdefault((run.phase, run.title, run.result.masked_errors), []).append(run)
+        routine = _list_routine_lines(run, runs, findings)
+        if notable := tuple(line for line in run.result.masked_errors if line not in routine):
+            runs_by_errors.setdefault((run.phase, run.title, notable), []).append(run)
     affected_machines = {each.machine for each in without_warnings(findings)}
 
     def sort_key(key: _ErrorKey) -> tuple[bool, ...]:
@@ -46,6 +48,33 @@ def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> 
         failed_backups = [key for key, errors in collected.items() if _is_backup_error(errors)]
         ranked = [*dict.fromkeys([*failed_backups[:1], *ranked])]
     return tuple(errors for key, errors in collected.items() if key in ranked[:MAX_STEPS])
+
+
+def _list_routine_lines(run: StepRun, runs: Sequence[StepRun], findings: Sequence[Reason]) -> set[str]:
+    """Return the lines that cannot explain the failures, because they were also printed when all went well."""
+    failures = without_warnings(findings)
+    is_backup_good = all(each.at_fault == "restore" and each.cause not in _STEP_FAILURES for each in failures)
+    has_restore_failed = any(other.phase == "restore" and not other.succeeded for other in runs)
+    routine = set[str]()
+    for other in runs if failures else ():
+        if not other.succeeded:
+            continue
+        did_better = (other.phase, other.step) == (run.phase, run.step) and not run.succeeded
+        is_setup = other.phase not in ("backup", "restore")
+        if did_better or (other.phase == "backup" and is_backup_good):
+            routine.update(other.result.masked_errors)
+        elif is_setup or (other.phase == "backup" and has_restore_failed):  # an error that it ignored may still matter
+            routine.update(filter(is_notice, other.result.masked_errors))
+    return routine
+
+
+def without_notices_of(step_errors: Iterable[StepErrors], passed: Sequence[StepErrors]) -> Iterator[StepErrors]:
+    """Leave out the notices that the same step also printed in a drill that `passed`."""
+    for errors in step_errors:
+        same_step = [other for other in passed if (other.phase, other.step) == (errors.phase, errors.step)]
+        routine = {line for other in same_step for line in other.lines if is_notice(line)}
+        if lines := tuple(line for line in errors.lines if line not in routine):
+            yield replace(errors, lines=lines)
 
 
 def has_backup_error(step_errors: Iterable[StepErrors]) -> bool:
