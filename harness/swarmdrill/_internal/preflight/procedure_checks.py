@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.execution.provisioning import carried_path
 from swarmdrill._internal.explain.scripts import to_code
 from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
-from swarmdrill._internal.preflight.needed_files import NeededFile, find_carried_file, find_uncarried_files
+from swarmdrill._internal.preflight.needed_files import NeededFile, find_uncarried_files
+from swarmdrill._internal.request.carried_files import carried_path, find_carried_file
 from swarmdrill._internal.request.databases import DatabaseEntry
 from swarmdrill._internal.request.declared import DeclaredData, Mount
 from swarmdrill._internal.request.drill_file import LoadedDrill, Step
@@ -39,7 +39,7 @@ def find_missing_files(drill: LoadedDrill, steps_by_key: Mapping[KeyPath, Sequen
     commands = [step.run for steps in steps_by_key.values() for step in steps if not step.service]
     certain = _find_missing_program(drill)
     needed_files = [NeededFile(certain, named_by="")] if certain else []
-    named_files = find_uncarried_files(commands, spec.carry, drill.directory)
+    named_files = find_uncarried_files(commands, drill.carried, drill.directory)
     needed_files += [file for file in named_files if file.entry != certain]
     for needed in needed_files:
         text = message("A step names {file}, which the machines will not have. Add it to `carry`.", file=needed.entry)
@@ -62,7 +62,7 @@ def _find_missing_program(drill: LoadedDrill) -> str:
     """Return the project's file that is the program of the very first step, if `carry` lacks it."""
     spec = drill.spec
     earlier_steps = (*spec.provision, *spec.prepare, *spec.data.seed, *spec.data.change, *spec.data.traffic)
-    if not spec.backup or not all(step.service for step in earlier_steps):  # one of them may create the file
+    if not spec.backup or spec.deploy or not all(step.service for step in earlier_steps):  # they may create it
         return ""
     step = spec.backup[0]
     call = _PROGRAM_CALL.fullmatch(to_code(step.run).strip())
@@ -70,7 +70,7 @@ def _find_missing_program(drill: LoadedDrill) -> str:
         return ""
     entry = os.path.normpath(call["file"])
     is_in_project = carried_path(entry) == entry and os.path.isfile(drill.resolve_path(entry))  # noqa: PTH113
-    return entry if is_in_project and not find_carried_file(entry, spec.carry, drill.directory) else ""
+    return entry if is_in_project and not find_carried_file(entry, drill.carried) else ""
 
 
 def list_writable_mounts(service: str, declared: DeclaredData) -> list[Mount]:

@@ -67,7 +67,8 @@ class UncoveredData:
             )
 
     def _entry_of(self, mount: Mount) -> str:
-        return binds.path_to_entry(mount.name, self.declared.drill.directory) if mount.kind == "bind" else mount.name
+        directory = self.declared.drill.mount_directory
+        return binds.path_to_entry(mount.name, directory) if mount.kind == "bind" else mount.name
 
     def warnings(self) -> Iterator[Message]:
         """Yield the gaps that no disaster reveals, or that only a lab can confirm."""

@@ -7,7 +7,7 @@ import pytest
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 
-DRILL = "version: 1\nstack: stack.yml\nrestore: [{run: y}]\nlab:\n  network: open\n"
+DRILL = "version: 1\nstack: stack.yml\nrestore: [{run: ls}]\nlab:\n  network: open\n"
 PROBE = "probes:\n  - service: a\n    exec: x\n    "
 QUERY = "disasters: [volumes-lost]\ndata:\n  queries:\n  - service: a\n    exec: x\n    "
 
@@ -19,7 +19,7 @@ def check(tmp_path, monkeypatch, capsys):
     Path("pytest.toml").write_text("[pytest]\n")
     Path("stack.yml").write_text("services: {a: {image: nginx}}")
 
-    def run_check(lines, command="x"):
+    def run_check(lines, command="ls"):
         Path("drill.yaml").write_text(f"{DRILL}{lines}\nbackup:\n  - run: {command}\n")
         assert main(["certify", "--check"]) == ExitStatus.GOOD
         return capsys.readouterr().err

@@ -155,14 +155,29 @@ def test_a_destination_in_the_stack_is_kept(init):
 
 
 @pytest.mark.parametrize("source", ["vault", "./dumps", "${ROOT}/dumps"])
-def test_a_destination_on_nfs_or_with_a_path_of_this_host_becomes_a_lab_directory(init, source, monkeypatch, capsys):
+def test_a_destination_on_a_plugin_or_with_a_path_of_this_host_becomes_a_lab_directory(
+    init, source, monkeypatch, capsys
+):
     monkeypatch.setenv("ROOT", "/srv/private")
-    nfs = {"driver_opts": {"type": "nfs", "o": "addr=192.0.2.1", "device": ":/x"}}
-    init(db=DB, nightly=DUMPER | {"volumes": [f"{source}:/backups"]}, vault=nfs)
+    init(db=DB, nightly=DUMPER | {"volumes": [f"{source}:/backups"]}, vault={"driver": "rexray/ebs"})
     assert drill().keep == [lab_service("nightly")["volumes"][0]["source"]] == ["/srv/lab-backups-1"]
     assert not drill().data.binds
     assert check_draft() == ExitStatus.GOOD
     assert "does not check" not in capsys.readouterr().err
+
+
+def test_a_destination_on_nfs_stays_on_the_labs_share(init, capsys):
+    nfs = {"driver_opts": {"type": "nfs", "o": "addr=192.0.2.1", "device": ":/x"}}
+    init(db=DB, nightly=DUMPER | {"volumes": ["vault:/backups"]}, vault=nfs)
+    assert (drill().keep, drill().redirect) == (["app_vault"], {})
+    assert check_draft() == ExitStatus.GOOD
+    assert "names the share" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("tool", "is_marked"), [(OFFEN, True), (RESTIC, False)])
+def test_the_draft_for_a_tool_that_has_not_run_on_a_lab_is_marked(init, tool, is_marked):
+    init(web={"image": "nginx", "volumes": ["uploads:/uploads"]}, nightly=tool)
+    assert ("# UNTESTED: the lines for app_nightly" in DRAFT.read_text()) is is_marked
 
 
 @pytest.mark.parametrize(("mounts", "note"), [([], "mounts nothing"), (["rows:/backups"], "lost together")])
@@ -290,7 +305,7 @@ def test_services_share_a_lab_bucket_only_if_they_share_a_path(init, path, bucke
     assert ("also prunes" in output) == (buckets == 1)
 
 
-@pytest.mark.parametrize("vault", [{"driver_opts": {"type": "cifs", "device": "//192.0.2.1/x"}}, {}])
+@pytest.mark.parametrize("vault", [{"driver": "rexray/ebs"}, {}])
 def test_a_replaced_file_server_is_named(init, vault):
     assert ("a local directory replaces app_vault" in init(db=DB, nightly=DUMPER, vault=vault)) == bool(vault)
 

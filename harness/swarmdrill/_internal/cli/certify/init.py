@@ -13,7 +13,7 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.flags import InitOptions
-from swarmdrill._internal.cli.certify.init_questions import ask_packages, collect_answers
+from swarmdrill._internal.cli.certify.init_questions import ask_about_scripts, ask_packages, collect_answers
 from swarmdrill._internal.cli.engine_match import match_drill_engine
 from swarmdrill._internal.commands.init import from_files, from_swarm, gaps
 from swarmdrill._internal.commands.init.databases import describe_databases
@@ -29,6 +29,7 @@ from swarmdrill._internal.commands.init.procedure import (
     recommended_procedure,
 )
 from swarmdrill._internal.commands.init.script_drill import ScriptDrill, Scripts, draft_script_drill, find_only_place
+from swarmdrill._internal.commands.init.script_machines import warn_of_steps
 from swarmdrill._internal.commands.init.service_drill.drill import (
     describe_backup_labels,
     draft_service_drill,
@@ -78,6 +79,7 @@ def run(options: InitOptions, settings: Settings) -> None:
     if backup is not None and restore is not None:
         scripts = Scripts(*read_scripts(backup, restore))
         answers = collect_answers(options, draft, find_only_place(draft, scripts))
+        answers = ask_about_scripts(scripts, answers)
         ask_packages(draft)
         _write_for_scripts(draft_script_drill(draft, scripts, answers), settings)
     else:
@@ -110,7 +112,7 @@ def _write_for_scripts(found: ScriptDrill, settings: Settings) -> None:
     ]
     print(*map(localized, lines), sep="\n")
     warnings = gaps.warn_of_uncovered_data(drill, draft.stacks, hosts.selected_host(settings), is_recommended=False)
-    output.print_warnings([*map(quoted, draft.problems), *warnings])
+    output.print_warnings([*map(quoted, draft.problems), *warnings, *warn_of_steps(drill, found.procedure)])
 
 
 def _describe_blanks(procedure: Procedure) -> Iterator[Message]:

@@ -1,8 +1,10 @@
 """Take `init`'s answers about the user's scripts from its options, or ask for them on a terminal."""
 
+import re
 import shlex
 import sys
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 
 from swarmdrill._internal.base.errors import UsageProblem
@@ -13,6 +15,7 @@ from swarmdrill._internal.commands.init import mounts
 from swarmdrill._internal.commands.init.answers import (
     Answers,
     Destination,
+    Operation,
     list_host_names,
     merge_servers,
     parse_destination,
@@ -20,8 +23,12 @@ from swarmdrill._internal.commands.init.answers import (
     parse_place,
 )
 from swarmdrill._internal.commands.init.draft import Draft
-from swarmdrill._internal.commands.init.script_drill import DISASTER_CHOICES, PLACE_CHOICES
+from swarmdrill._internal.commands.init.script_drill import DISASTER_CHOICES, PLACE_CHOICES, Scripts
+from swarmdrill._internal.commands.init.script_machines import read_script_code
+from swarmdrill._internal.lab.machines.programs import find_package
 from swarmdrill._internal.request.drill_file import Disaster
+from swarmdrill._internal.request.shell.calls import StepCode
+from swarmdrill._internal.request.shell.needs import guess_answer, list_extra_programs, needs_terminal, seems_to_prompt
 
 
 def collect_answers(options: InitOptions, draft: Draft, only_place: str) -> Answers:
@@ -43,6 +50,48 @@ def collect_answers(options: InitOptions, draft: Draft, only_place: str) -> Answ
     backup_on = backup_on or _ask(message("Where does the backup run?"), to_place) or ""
     restore_on = restore_on or _ask(message("Where does the restore run?"), to_place) or ""
     return Answers(backup_on, restore_on, destinations or _ask_destinations(draft), disasters or _ask_disasters())
+
+
+def ask_about_scripts(scripts: Scripts, answers: Answers) -> Answers:
+    """On a terminal, add what the scripts seem to need: a terminal, input, and the packages of unknown programs."""
+    if not _is_terminal():
+        return answers
+    backup, restore = read_script_code(scripts.backup), read_script_code(scripts.restore)
+    backup_operation, restore_operation = _ask_operation("backup", backup), _ask_operation("restore", restore)
+    packages = {}
+    for program in dict.fromkeys(call.program for code in (backup, restore) for call in list_extra_programs(code)):
+        question = message("The scripts seem to run {program}. Which Debian package has it, if any?", program=program)
+        if not find_package(program) and (package := _ask(question, _parse_package)):
+            packages[program] = package
+    return replace(answers, backup_operation=backup_operation, restore_operation=restore_operation, packages=packages)
+
+
+def _ask_operation(phase: str, code: StepCode) -> Operation:
+    has_terminal, lines = False, []
+    if needs_terminal(code):
+        question = message("The {phase} seems to need a terminal. Does an operator run it on one? [y/n]", phase=phase)
+        has_terminal = bool(_ask(question, _parse_yes_or_no))
+    if seems_to_prompt(code):
+        question = message(
+            "The {phase} seems to ask a question. What does the operator type, such as {answer}? Separate several "
+            "answers with spaces, and give no real password.",
+            phase=phase,
+            answer=guess_answer(code),
+        )
+        lines = _ask(question, _split_words) or []
+    return Operation(has_terminal, "".join(f"{line}\n" for line in lines))
+
+
+def _parse_yes_or_no(text: str) -> bool:
+    if text.lower() not in ("y", "yes", "n", "no"):
+        raise UsageProblem(message("Answer y or n."))
+    return text.lower().startswith("y")
+
+
+def _parse_package(text: str) -> str:
+    if not re.fullmatch(r"[a-z0-9][a-z0-9+.-]+", text):
+        raise UsageProblem(message("Answer with the name of one package, or with an empty line."))
+    return text
 
 
 def ask_packages(draft: Draft) -> None:

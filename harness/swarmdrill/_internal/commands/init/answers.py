@@ -2,7 +2,7 @@
 
 import posixpath
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -12,11 +12,15 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.init import mounts
 from swarmdrill._internal.commands.init.draft import Draft
+from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY
 from swarmdrill._internal.request.disaster_names import find_closest
 from swarmdrill._internal.request.drill_file import Disaster
 from swarmdrill._internal.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.request.servers import Servers
 
+_HOME = re.compile(r"^(~|\$HOME|\$\{HOME\})(?=/|$)")  # steps run as root
+# A single word may be a misspelt volume, and a first part with a dot a server.
+_RELATIVE_PATH = re.compile(r"\.\.?(/.*)?|[\w-]+/[^:@]*")
 _S3_BUCKET = re.compile(r"(?:s3:)?(?P<endpoint>https?://[^/]+)/(?P<bucket>[^/]+)(/.*)?")
 _SSH_DIRECTORY = re.compile(r"(?:sftp:)?(?P<user>[^@:/]+)@(?P<host>[^@:/]+):(?P<directory>[^@]+)")
 
@@ -30,6 +34,14 @@ class Destination:
 
 
 @dataclass(frozen=True)
+class Operation:
+    """How a script is run in production: on a terminal or not, and with what typed in."""
+
+    has_terminal: bool = False
+    input: str = ""
+
+
+@dataclass(frozen=True)
 class Answers:
     """The user's answers. An empty one leaves a blank in the draft."""
 
@@ -37,6 +49,9 @@ class Answers:
     restore_on: str = ""
     destinations: Sequence[Destination] = ()
     disasters: Sequence[Disaster] = ()
+    backup_operation: Operation = Operation()
+    restore_operation: Operation = Operation()
+    packages: Mapping[str, str] = field(default_factory=dict)  # by a program that swarmdrill does not know
 
     @property
     def is_complete(self) -> bool:
@@ -76,8 +91,11 @@ def parse_destination(text: str, draft: Draft) -> Destination:
         is_compose_key = any(entry == f"{stack}_{text}" for stack in draft.stacks)
         if is_compose_key or posixpath.normpath(entry) == posixpath.normpath(text):
             return Destination(entry)
-    if text.startswith("/") and text.strip("/."):
-        return Destination(posixpath.normpath(text) + ("/" if text.endswith("/") else ""))
+    path = _HOME.sub("/root", text)
+    if _RELATIVE_PATH.fullmatch(path):
+        path = posixpath.join(PROCEDURE_DIRECTORY, path)
+    if path.startswith("/") and posixpath.normpath(path).strip("/"):
+        return Destination(posixpath.normpath(path) + ("/" if path.endswith("/") else ""))
     server: dict[str, Any] = {}
     if found := _S3_BUCKET.fullmatch(text):
         server = {"s3": {"endpoint": found["endpoint"], "buckets": [found["bucket"]]}}
@@ -87,8 +105,8 @@ def parse_destination(text: str, draft: Draft) -> Destination:
         # The text is not quoted, because a URL can hold a password.
         raise UsageProblem(
             message(
-                "Give the destination as an absolute directory, a volume of the stacks, USER@HOST:DIRECTORY for an SSH "
-                "server, or https://HOST/BUCKET for S3."
+                "Give the destination as an absolute directory, ./DIRECTORY for one where the steps run, a volume of "
+                "the stacks, USER@HOST:DIRECTORY for an SSH server, or https://HOST/BUCKET for S3."
             )
         )
     try:

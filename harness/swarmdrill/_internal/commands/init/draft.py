@@ -145,6 +145,8 @@ class _Dumper(yaml.SafeDumper):
 
 def _represent_text(dumper: _Dumper, text: str) -> yaml.ScalarNode:
     """Quote the text that YAML 1.2 reads as another type, such as 09 or 1e3. PyYAML only knows YAML 1.1."""
+    if "\n" in text and len(text.split()) == 1:  # a step's answer, which the manual writes as "y\n"
+        return dumper.represent_scalar("tag:yaml.org,2002:str", text, style='"')
     if "\n" in text:
         return dumper.represent_scalar("tag:yaml.org,2002:str", text, style="|")
     return dumper.represent_scalar("tag:yaml.org,2002:str", text, style=None if is_read_as_text(text) else "'")

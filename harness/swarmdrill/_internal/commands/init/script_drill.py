@@ -9,17 +9,21 @@ from typing import Any
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.init import mounts, script_needs
 from swarmdrill._internal.commands.init.answers import Answers, merge_servers
+from swarmdrill._internal.commands.init.backend_packages import with_backend_packages
 from swarmdrill._internal.commands.init.draft import KEEP_COMMENT, Draft
 from swarmdrill._internal.commands.init.env_files import EnvFile, find_env_file
 from swarmdrill._internal.commands.init.from_files import DEFAULT_MANAGERS
 from swarmdrill._internal.commands.init.procedure import Procedure, Script
 from swarmdrill._internal.commands.init.script_data import draft_data
+from swarmdrill._internal.commands.init.script_machines import draft_step, find_packages
+from swarmdrill._internal.commands.init.untested import describe_untested_packages
 from swarmdrill._internal.explain.script_images import find_helper_images
 from swarmdrill._internal.explain.script_swarm import find_swarm_creation
 from swarmdrill._internal.explain.scripts import read_code
-from swarmdrill._internal.lab.machines.build import sources
+from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY
 from swarmdrill._internal.request.disaster_traits import LostMachines, needs_swarm_restored, traits_of
 from swarmdrill._internal.request.fields import MACHINE_NAME, On
+from swarmdrill._internal.request.shell.makefiles import MAKEFILE_NAMES
 from swarmdrill._internal.request.stacks.images import canonical_image
 from swarmdrill._internal.request.stacks.stack_service import StackService, list_services
 
@@ -81,7 +85,9 @@ class Scripts:
         """Return the drill's `carry`."""
         backup, restore = self.backup, self.restore
         deployed = [file for file in draft.stack_files if self.redeploys and file in restore.text]
-        return list(dict.fromkeys([*backup.files, *restore.files, *backup.data_files, *restore.data_files, *deployed]))
+        files = [*backup.files, *restore.files, *backup.data_files, *restore.data_files, *deployed]
+        has_makefile = any(file in MAKEFILE_NAMES for file in files)  # its rules compute the names of their files
+        return list(dict.fromkeys([".", *files] if has_makefile else files))
 
 
 def find_only_place(ordinary: Draft, scripts: Scripts) -> str:
@@ -101,14 +107,16 @@ def draft_script_drill(ordinary: Draft, scripts: Scripts, answers: Answers) -> S
     assumptions += _describe_services(services, scripts.text)
     lab = _enlarge_lab(_smallest_lab(ordinary, scripts), answers)
     assumptions += _add_autolock(lab, scripts)
-    node_packages, client_packages = _find_packages(scripts, answers)
+    node_packages, client_packages = find_packages(scripts.backup, scripts.restore, answers)
+    servers = merge_servers(answers.destinations)
+    node_packages, client_packages = with_backend_packages(node_packages, client_packages, servers)
     if node_packages:
         lab["packages"] = node_packages
     if script_needs.needs_repository(scripts.text):
         assumptions.append(message("The backup's repository exists. Add a step that creates it under `prepare`."))
     carry = scripts.list_files(ordinary)
     env_file = _find_scripts_env_file(ordinary, scripts, carry)
-    if named_files := [file for file in carry if file not in scripts.given_files]:
+    if named_files := [file for file in carry if file not in (".", *scripts.given_files)]:
         assumptions.append(message("The scripts need {files:,}, so the lab gets these files too.", files=named_files))
     if ordinary.smallest_lab and lab.get("managers") == 1:
         assumptions.append(message("The lab has one manager, so it does not show what happens when tasks run apart."))
@@ -117,6 +125,13 @@ def draft_script_drill(ordinary: Draft, scripts: Scripts, answers: Answers) -> S
     if list(ordinary.stacks) == ["app"] and not scripts.saves_state and not re.search(r"\bapp(_|\b)", scripts.text):
         assumptions.append(message("The stack is called app. If the scripts expect another name, use --stack-name."))
     kept = [_draft_keep_entry(entry, ordinary, scripts) for entry in destinations]
+    if in_directory := [entry for entry in kept if Path(entry).is_relative_to(PROCEDURE_DIRECTORY)]:
+        text = message(
+            "The steps run in {directory}, so the backup goes to {paths:,}.",
+            directory=PROCEDURE_DIRECTORY,
+            paths=in_directory,
+        )
+        assumptions.append(text)
     helper_images = [*find_helper_images(scripts.backup.text), *find_helper_images(scripts.restore.text)]
     stack_images = {canonical_image(str(service.model.get("image"))) for service in services}
     keeps_ids = scripts.saves_state or not scripts.redeploys
@@ -127,10 +142,10 @@ def draft_script_drill(ordinary: Draft, scripts: Scripts, answers: Answers) -> S
         "carry": carry,
         "images": [image for image in dict.fromkeys(helper_images) if canonical_image(image) not in stack_images],
         "client": {"packages": client_packages} if client_packages else None,
-        "servers": merge_servers(answers.destinations),
-        "backup": [{"name": "back up", "run": scripts.backup.command, "on": answers.backup_on or None}],
+        "servers": servers,
+        "backup": [draft_step("back up", scripts.backup, answers.backup_on, answers.backup_operation)],
         "keep": [*dict.fromkeys(kept)] if answers.destinations else _BLANK_LIST,
-        "restore": [{"name": "restore", "run": scripts.restore.command, "on": answers.restore_on or None}],
+        "restore": [draft_step("restore", scripts.restore, answers.restore_on, answers.restore_operation)],
         "verify_starts_on": start,
         "disasters": [disaster.value for disaster in answers.disasters] or _BLANK_LIST,
         "judge": None if keeps_ids else {"ids": "any"},
@@ -138,7 +153,8 @@ def draft_script_drill(ordinary: Draft, scripts: Scripts, answers: Answers) -> S
     changes: dict[str, Any] = {"lab": lab, "data": {key: entries for key, entries in data.items() if entries}}
     if env_file.entry:
         changes["env_file"] = env_file.entry
-    notes = list(dict.fromkeys([*ordinary.notes, *env_file.notes]))
+    untested = describe_untested_packages([*node_packages, *client_packages])
+    notes = list(dict.fromkeys([*ordinary.notes, *env_file.notes, *untested]))
     draft = replace(ordinary, sections=ordinary.sections | changes, notes=notes)
     return ScriptDrill(draft, Procedure(sections, _COMMENTS), assumptions)
 
@@ -157,16 +173,9 @@ def _draft_keep_entry(entry: str, draft: Draft, scripts: Scripts) -> str:
     """Return a destination with a slash at its end if the lab is to create it. It creates the mounts anyway."""
     if not entry.startswith("/") or entry.endswith("/") or entry in mounts.list_data_entries(draft):
         return entry
-    return entry if script_needs.must_not_exist(entry, scripts.text) else f"{entry}/"
-
-
-def _find_packages(scripts: Scripts, answers: Answers) -> tuple[list[str], list[str]]:
-    """Return the packages that the scripts need on the nodes, and those that they need on the client."""
-    on_nodes, on_client = set[str](), set[str]()
-    if sources.has_apt():  # the lab gets them through this host's apt
-        for script, place in ((scripts.backup, answers.backup_on), (scripts.restore, answers.restore_on)):
-            (on_client if place == On.CLIENT else on_nodes).update(script_needs.find_packages(script.text))
-    return sorted(on_nodes), sorted(on_client)
+    relative = entry.removeprefix(f"{PROCEDURE_DIRECTORY}/")
+    spellings = (path for path in (entry, f"./{relative}") if path in scripts.text)
+    return entry if script_needs.must_not_exist(next(spellings, relative), scripts.text) else f"{entry}/"
 
 
 def _find_scripts_env_file(draft: Draft, scripts: Scripts, carry: Sequence[str]) -> EnvFile:

@@ -1,20 +1,10 @@
-"""Guess from the user's scripts what they expect of their machines. The draft says what it has assumed."""
+"""Guess from the user's scripts what they expect of their destination. The draft says what it has assumed."""
 
 import re
 from pathlib import PurePosixPath
 
 from swarmdrill._internal.explain.advice.shell_text import expand
 
-# The Debian packages of the backup tools that the lab's machines lack, by command.
-_PACKAGES = {
-    **{name: name for name in ("borgmatic", "duplicity", "rclone", "restic", "sqlite3")},
-    **{name: name for name in ("age", "bzip2", "pigz", "unzip", "zip")},
-    "aws": "awscli",
-    "borg": "borgbackup",
-    "xz": "xz-utils",
-}
-_COMMAND_START = r"(?m)(?:^|[;|&({`!]|\b(?:then|else|do|if) )[ \t]*(?:(?:sudo|exec|nice|\w+=\S*) +)*"
-_COMMAND = re.compile(rf"{_COMMAND_START}(?:/usr/bin/)?(\w+)(?=\s)")
 _WRITES_FILE = r"(>|\btar +-?\w*c\w*f) *"
 # It puts its copy inside the target if that is a directory, and otherwise gives the copy the target's name.
 _RECURSIVE_COPY = re.compile(
@@ -23,12 +13,6 @@ _RECURSIVE_COPY = re.compile(
 )
 _CREATES_REPOSITORY = re.compile(r"\b(restic|borg|borgmatic)\b.*\b(init|rcreate|repo-create)\b")
 _USES_REPOSITORY = re.compile(r"\brestic\b.* backup\b|\bborg\b.* create\b")
-
-
-def find_packages(script: str) -> list[str]:
-    """Return the packages of the tools that a script runs itself, and not in a container."""
-    commands = _COMMAND.findall(expand(script, only_certain=True))
-    return sorted({_PACKAGES[command] for command in commands if command in _PACKAGES})
 
 
 def needs_repository(script: str) -> bool:
