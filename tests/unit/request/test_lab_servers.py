@@ -104,3 +104,9 @@ def test_aws_cli_that_ignores_the_endpoint_gets_a_warning(tmp_path, package, eng
     warnings = list(servers.find_old_aws_cli(load_drill_with(tmp_path, text).spec, engine))
     assert len(warnings) == (1 if warns else 0)
     assert all("--endpoint-url=https://s3.test" in each for each in warnings)
+
+
+def test_only_an_endpoint_of_aws_has_regional_names():
+    assert servers.s3.list_host_names("https://s3.example.com:9000") == ["s3.example.com"]
+    names = {*servers.s3.list_host_names("https://s3.xx-new-1.amazonaws.com")}
+    assert {"s3.amazonaws.com", "s3.eu-west-1.amazonaws.com", "s3.dualstack.xx-new-1.amazonaws.com"} <= names

@@ -44,6 +44,8 @@ def configure_ssh_client(host: Machine, machine: Machine, name: str, port: int, 
     units.write(machine, IDENTITY, host.shell.quietly(f"cat {_USER_KEY}"), mode="600")
     config = f"Host {name}\n  User {user}\n  Port {port}\n  IdentityFile {IDENTITY}\n"
     units.write(machine, "/etc/ssh/ssh_config.d/swarmdrill-sftp.conf", config)
+    # duplicity has its own SSH client, which follows no Include. For ssh, the included files come first.
+    machine.shell.quietly("cat >> /etc/ssh/ssh_config", config)
     machine.shell.quietly("cat >> /etc/ssh/ssh_known_hosts", f"{name},[{name}]:{port} {host_key}")
     # Of two values for one option, ssh uses the first.
     options = f"-o HostName={name} -p {port} -l {user} -i {CONTAINER_KEY} -o ProxyCommand=none -o LogLevel=ERROR"
