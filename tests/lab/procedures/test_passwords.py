@@ -2,6 +2,7 @@
 
 import json
 import re
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -34,19 +35,29 @@ second line $ADMIN_PASS"
 : "$(seq -f "$db_password %g" 1000)"
 tar -cf /tmp/absent.tar absent
 """
+ENV_FILE = f"DB_PASSWORD=file{PLANTED}\n"
 STEPS = [
     {"run": f"PGPASSWORD=inline{PLANTED} true"},
     {"run": f"false http://backup:url{PLANTED}@vault.invalid/?id=query{PLANTED}", "allow_failure": True},
     {"run": "bash dump.sh", "allow_failure": True},
     {"run": "sh dump.sh", "allow_failure": True, "tty": True},
     {"run": "cat", "name": f"log in with token=name{PLANTED}", "stdin": f"input{PLANTED}"},
+    {"run": f"true sshpass -p named{PLANTED} scp", "name": "copy it off the node"},
+]
+# No masking recognises these. The ticket would quote them, so they are no steps of the upgrade.
+UNRECOGNISED = [
+    {"run": f"true mysqldump -pdash{PLANTED}; true mongodump --password space{PLANTED}"},
+    {"run": f"true curl -u admin:user{PLANTED} -H 'X-Api-Key: header{PLANTED}' http://localhost/ping/path{PLANTED}"},
+    {"run": f"true -psyntax{PLANTED} (", "allow_failure": True},
+    {"run": f"sh -c 'kill -KILL $$' -pkilled{PLANTED} | cat"},
+    {"service": "web", "run": f"true -pservice{PLANTED}", "tty": True},
 ]
 IN_TASK = {"service": "web", "run": f"PGPASSWORD='two words{PLANTED}'; set -x; : -p\"$PGPASSWORD\""}
 DRILL = {
     "version": 2,
     "stack": "compose.yaml",
     "lab": {"managers": 1},
-    "carry": ["dump.sh"],
+    "carry": ["dump.sh", "secrets.env"],
     "external": {"secrets": ["by-hand"]},
     "data": {
         "volumes": ["uploads"],
@@ -55,9 +66,15 @@ DRILL = {
     },
     "probes": [
         {"http": f"http://{{node}}:8080/?id=probe{PLANTED}"},
+        {"service": "web", "exec": f"true redis-cli -a exec{PLANTED} ping"},
         {"service": "web", "exec": f"PGPASSWORD='probe {PLANTED}'; set -x; : \"$PGPASSWORD\""},
     ],
-    "backup": [{"run": f"mkdir -p /srv/backup && tar -czf /srv/backup/uploads.tgz -C {UPLOADS} ."}, *STEPS, IN_TASK],
+    "backup": [
+        {"run": f"mkdir -p /srv/backup && tar -czf /srv/backup/uploads.tgz -C {UPLOADS} ."},
+        *STEPS,
+        *UNRECOGNISED,
+        IN_TASK,
+    ],
     "keep": ["/srv/backup"],
     "restore": [{"run": f"tar -xzpf /srv/backup/uploads.tgz -C {UPLOADS}"}],
     "disasters": ["volumes-lost"],
@@ -70,6 +87,7 @@ def run_and_search(product, *arguments):
     directory = product.tmp_path
     for name, text in {"compose.yaml": STACK, "dump.sh": SCRIPT, "drill.yaml": yaml.safe_dump(DRILL)}.items():
         (directory / name).write_text(text, encoding="utf-8")
+    (directory / "secrets.env").write_text(ENV_FILE, encoding="utf-8")
     reports = directory / "reports"
     process = product.swarmdrill(*arguments, str(directory / "drill.yaml"), f"--reports-dir={reports}", seconds=1200)
     print(process.stdout, process.stderr)
@@ -78,10 +96,13 @@ def run_and_search(product, *arguments):
     texts = {str(file.relative_to(reports)): file.read_text(errors="replace") for file in files}
     texts["terminal"] = process.stdout + process.stderr
     assert [name for name, text in texts.items() if PLANTED in text] == []
+    for content in (ENV_FILE, SCRIPT):
+        assert [name for name, text in texts.items() if sha256(content.encode()).hexdigest()[:12] in text] == []
     assert any(ERROR in text for name, text in texts.items() if name.startswith("transcript"))
     (log_name,) = {*re.findall(r"\S*/private/steps-\S+\.log", texts["terminal"])}
     log = Path(log_name)
     assert f"three{PLANTED}" in log.read_text(encoding="utf-8")
+    assert f"named{PLANTED}" in log.read_text(encoding="utf-8")
     assert log.stat().st_mode & 0o077 == 0
     return texts
 
@@ -97,3 +118,4 @@ def test_certify_quotes_no_password(product):
 def test_upgrade_quotes_no_password(product):
     texts = run_and_search(product, "upgrade", "--from=26.1.5", f"--to={NEWER_ENGINE}", "--drill")
     assert "PGPASSWORD=[redacted] true" in texts["upgrade.md"]
+    assert "PGPASSWORD" not in texts["upgrade.json"] + texts["upgrade.html"]

@@ -1,5 +1,7 @@
 """The change ticket has what a board and an operator need, once, and leaves the rest to the HTML page."""
 
+import json
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -7,6 +9,7 @@ import pytest
 
 from fakes.drilled.upgrades import decide_outcome, step, successful_upgrade
 from swarmdrill._internal.base.messages import quoted
+from swarmdrill._internal.cli.upgrade.user_drill import describe_procedure
 from swarmdrill._internal.commands.upgrade.job import ComparisonResult
 from swarmdrill._internal.commands.upgrade.outcome import (
     UPGRADE_ADAPTER,
@@ -20,6 +23,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskMatch
 from swarmdrill._internal.commands.upgrade.report import answer, page
 from swarmdrill._internal.judge.results import Coverage, CoverageRow
+from swarmdrill._internal.request.drill_file import read_drill
 
 STORED = Path(__file__).parents[2] / "stored"
 DOWNTIME = [Downtime("app_db", 31, 20, recovered=True), Downtime("app_web", 0, 0, recovered=True)]
@@ -65,6 +69,23 @@ def test_short_form_names_the_hosts_in_order_and_each_command_once():
     assert procedure.count(drain.run) == 1
     assert "On another manager" in procedure
     assert "On alpha: ` drain" in section(replace(outcome, lab={"managers": "1"}), "Procedure")
+
+
+def test_only_an_unsigned_ticket_quotes_steps_and_only_those_of_the_upgrade_without_a_name(tmp_path):
+    before = [{"run": "drain -pQUOTED"}, {"name": "log in", "run": "ssh -pCANARY $UPGRADE_NODE"}]
+    steps = [{"run": "dump -pCANARY"}]
+    keys = {"version": 2, "stack": "c.yaml", "backup": steps, "restore": steps, "upgrade": {"before": before}}
+    (tmp_path / "drill.yaml").write_text(json.dumps(keys))
+    drill = read_drill(tmp_path / "drill.yaml", check_files=False).spec
+    outcome = outcome_with(procedure=describe_procedure(drill, has_own_rollback=True))
+    documents = page.render_report(outcome, describe_procedure(drill, has_own_rollback=True, for_ticket=True))
+    assert [*documents.contents] == [page.JSON_FILE, page.HTML_FILE]
+    assert not re.search(b"QUOTED|CANARY", b"".join(documents.contents.values()))
+    ticket = documents.unsigned_contents[page.MARKDOWN_FILE].decode()
+    assert "CANARY" not in ticket
+    for text in ("drain -pQUOTED", "log in", "backup.0", "restore.0", "Set `UPGRADE_NODE`", "is not signed"):
+        assert text in ticket
+    assert page.MARKDOWN_FILE in page.render_report(outcome, outcome.procedure).contents
 
 
 def test_each_service_has_its_downtime():

@@ -32,7 +32,10 @@ NOW, DAY = datetime(2027, 1, 4, 14, tzinfo=UTC).timestamp(), 86400
 STATE, UPLOADS = "backup/manager1/swarm-2026-12-25.tar.gz", "backup/worker1/uploads-2026-12-05.tar.gz"
 DUMP = "backup/worker1/shop-2027-01-04.sql.gz"
 CUT_DUMP_OUTPUT = "\ngzip: /srv/backup/shop-2027-01-04.sql.gz: unexpected end of file\n"  # as on a lab
-UNFINISHED = f"{DUMP} is an unfinished dump: it is empty, or lacks the closing line of the dump or of a table"
+UNFINISHED = (
+    "shop-*.sql.gz in backup/worker1 (match 1 of 1, from 2027-01-04 14:00 UTC) is an unfinished dump: "
+    "it is empty, or lacks the closing line of the dump or of a table"
+)
 
 
 def repack_dump(ending):
@@ -89,16 +92,18 @@ def test_backup_without_the_flaws_is_good(verify):
     assert verify({}) == (ExitStatus.GOOD, [])
 
 
-@pytest.mark.parametrize(("file", "days"), [(STATE, 10), (UPLOADS, 30), (DUMP, 2)])
-def test_one_old_part_fails_and_sets_the_metric(verify, file, days):
+@pytest.mark.parametrize(
+    ("file", "days", "shown"), [(STATE, 10, STATE), (UPLOADS, 30, "uploads-*.tar.gz"), (DUMP, 2, "shop-*.sql.gz")]
+)
+def test_one_old_part_fails_and_sets_the_metric(verify, file, days, shown):
     status, (finding,) = verify({file: days})
     assert status == ExitStatus.FAILED
-    assert file in finding
+    assert shown in finding
     assert backup_time_metric() == NOW - days * DAY
 
 
 def test_cut_dump_fails_although_its_step_exits_0(verify):
-    finding = "restore: `./restore.sh database` exited 0, but its output shows that the backup is damaged"
+    finding = "restore: `restore.3 (restore.sh)` exited 0, but its output shows that the backup is damaged"
     assert verify({}, output=CUT_DUMP_OUTPUT) == (ExitStatus.FAILED, [UNFINISHED, finding])
 
 
@@ -115,7 +120,7 @@ def test_restore_that_opens_an_older_state_is_not_proven(verify, capsys):
     older.write_bytes(Path(STATE).read_bytes() + bytes(512))
     os.utime(older, (0, NOW - 5 * DAY))
     assert verify({}, unopened=[STATE]) == (ExitStatus.LAB_BROKE, [])
-    assert f"The restore opened {older}" in capsys.readouterr().out
+    assert "The restore opened swarm-*.tar.gz in backup/manager1 (match 2 of 2" in capsys.readouterr().out
     assert backup_time_metric() == NOW - 5 * DAY
 
 

@@ -91,6 +91,14 @@ class Case:
         return [result.tag for result in results if result.tag != "skipped"]
 
     @property
+    def reports(self):
+        return "".join(file.read_text(errors="replace") for file in Path("reports").rglob("*") if file.is_file())
+
+    @property
+    def private_log(self):
+        return Path(json.loads(Path("reports/verification.json").read_bytes())["private_log"]).read_text()
+
+    @property
     def findings(self):
         return [finding["id"] for finding in json.loads(Path("reports/verification.json").read_bytes())["findings"]]
 
@@ -110,8 +118,8 @@ def case(tmp_path, monkeypatch, capsys):
 @pytest.mark.parametrize(
     ("name", "lines"),
     [
-        ("restore-takes-old-dump", ['`backup_files: {uploads: "uploads_*.tar.gz"}`', '`db: "dump_*.sql"`']),
-        ("old-dump-in-fresh-bundle", ['{uploads: "backup-*.tar.gz"}', '`db: "backup-*.tar.gz/db/shop.sql"`']),
+        ("restore-takes-old-dump", ['`backup_files: {db: "dump_*.sql", uploads: "uploads_*.tar.gz"}`']),
+        ("old-dump-in-fresh-bundle", ['{db: "backup-*.tar.gz/db/shop.sql", uploads: "backup-*.tar.gz"}']),
         ("fetched-with-retired-dumps", ['`backup_files: {uploads: "files/uploads_*.tar.gz"}`']),
     ],
 )
@@ -120,6 +128,8 @@ def test_drill_without_evidence_gets_its_lines_and_no_lab(case, name, lines):
     assert (case.verify(), case.labs, case.age_in_hours) == (3, 0, None)
     assert case.junit_verdict == ["error"]
     assert [line for line in lines if line not in case.output] == []
+    assert [line for line in lines if line not in case.private_log] == []
+    assert ".tar.gz" not in case.reports
 
 
 def test_lifted_limit_needs_no_evidence_and_says_so(case):
@@ -132,7 +142,9 @@ def test_restore_that_takes_an_old_dump_is_not_proven(case):
     case.load("restore-takes-old-dump")
     case.add('backup_files: {uploads: "uploads_*.tar.gz", db: "dump_*.sql"}')
     assert (case.verify(opens="31-12-2026"), case.age_in_hours) == (3, 129)
-    assert "opened backup/manager1/dump_31-12-2026_03_00_00.sql" in case.output
+    assert re.search(r"opened dump_\*.sql in backup/manager1 \(match \d of \d, from 2026-12-31 ", case.output)
+    assert "dump_31-12-2026_03_00_00.sql" in case.private_log
+    assert "dump_31-12" not in case.reports
     assert (case.verify(opens="05-01-2027"), case.age_in_hours) == (0, 9)
     assert "restores the application (age known only from file times: database app_db)" in case.output
 
@@ -152,5 +164,24 @@ def test_retired_dumps_that_the_restore_fetches_get_a_note(case):
     case.load("fetched-with-retired-dumps")
     case.add('backup_files: {uploads: "files/uploads_*.tar.gz"}')
     assert (case.verify(), case.age_in_hours) == (0, 11)
-    assert "before-upgrade.sql.gz" in case.output
-    assert "daily_wiki_2026-12-01" in case.output
+    assert "are not judged unless data.backup_files names them" in case.output
+    for name in ("before-upgrade.sql.gz", "daily_wiki_2026-12-01"):
+        assert (name in case.private_log, name in case.reports) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("files", "status", "shown"), [("{}", 3, '"uploads/**"'), ('{uploads: "*.pdf"}', 0, "restores the application")]
+)
+def test_no_report_names_an_upload(case, files, status, shown):
+    case.load("fetched-with-retired-dumps")
+    case.add(f"backup_files: {files}")
+    (archive, *_) = Path("backup").rglob("uploads_*")
+    uploads = archive.with_name("uploads") / "staff"
+    uploads.mkdir(parents=True)
+    shutil.make_archive(str(uploads / "PRIVATE-payslips"), "zip", archive.parent.parent, "files/uploads")
+    (uploads / "PRIVATE-sick-note.pdf").write_bytes(b"%PDF-1.4\n\0")
+    for file in uploads.iterdir():
+        os.utime(file, (0, NOW - HOUR))
+    assert case.verify() == status
+    assert shown in case.output
+    assert "PRIVATE" not in case.reports + case.output
