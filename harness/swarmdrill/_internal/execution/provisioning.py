@@ -88,7 +88,7 @@ def provision(
         if spec.lab.packages:
             # If the client hosts a registry, it needs the backup tools too.
             prerequisites.install_packages(spec.lab.packages, roles.cluster, machines if registry else nodes)
-        if is_first_call and spec.client.packages:
+        if is_first_call and spec.client.packages and not roles.client.node.made_from:  # or else its image has them
             prerequisites.install_packages(spec.client.packages, roles.cluster, [roles.client])
         servers.provide_servers(spec, roles, machines)
         share_plan = plan_shares(spec, stacks or {})

@@ -31,6 +31,7 @@ from swarmdrill._internal.preflight.procedure_checks import (
 from swarmdrill._internal.preflight.script_formats import find_script_warnings
 from swarmdrill._internal.preflight.service_step_checks import find_service_step_errors
 from swarmdrill._internal.preflight.share_checks import find_share_errors, find_unused_shares
+from swarmdrill._internal.preflight.step_lacks import find_step_warnings
 from swarmdrill._internal.preflight.uncovered import find_uncovered
 from swarmdrill._internal.request.accept_rules import find_unknown_fields
 from swarmdrill._internal.request.age_entries import find_age_entry_errors
@@ -204,7 +205,7 @@ def check_drill(
     result.problems += file_servers.find_exposed_volumes(spec.lab, result.stacks)
     for name in sorted(spec.lab.nodes.keys() - lab.nodes.keys()):  # configured in drill.yaml, but not in the lab
         result.problems.append(drill.file.error_at(("lab", "nodes", name), _missing_node_error(name)).message)
-    if spec.lab.packages or spec.client.packages:
+    if spec.lab.packages:
         with result.collect_problems():
             packages.require_apt()
     with result.collect_problems():
@@ -219,6 +220,7 @@ def check_drill(
         result.warnings.append(text)
     commands = "\n".join(to_code(step.run) for steps in spec.step_lists.values() for step in steps)
     result.warnings += find_script_warnings(drill, commands)
+    result.warnings += find_step_warnings(drill, spec.step_lists)
     init_scripts = check_init_scripts(drill, shared_stores)
     result.problems += init_scripts.problems
     result.warnings += init_scripts.warnings

@@ -7,13 +7,13 @@ nothing, so it cannot be sure that a file is really needed.
 import os
 import posixpath
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from swarmdrill._internal.explain.scripts import read_code, to_code
-from swarmdrill._internal.request import carried_files
-from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY, Carried, carried_path
+from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY, Carried, carried_path, find_carried_file
+from swarmdrill._internal.request.shell.makefiles import MAKEFILE_NAMES
 
 _HERE = "@here@"  # stands for the directory of the script that is being read
 _QUOTED = re.compile(r""""(?:\\.|[^"\\\n])*"|'[^'\n]*'""")
@@ -51,17 +51,15 @@ class _Text:
         return bool(self.file and self.file.suffix in (".yaml", ".yml") and _COMPOSE_FILE.search(self.content))
 
 
-def find_uncarried_files(commands: Iterable[str], carried: Carried | Sequence[str], project: Path) -> list[NeededFile]:
+def find_uncarried_files(commands: Iterable[str], carried: Carried, project: Path) -> list[NeededFile]:
     """Return the files that are not carried, although the commands name them, directly or through other files."""
-    if isinstance(carried, Sequence):
-        carried = carried_files.list_entries(carried, project)
     pending = [_Text(to_code(command)) for command in commands]
     seen, written = set[str](), set[str]()
     needed = []
     for text in pending:  # it grows meanwhile
         written.update(_WRITTEN.findall(re.sub("[\"']", "", text.content)))
         for name, original in _list_named_files(text, project):
-            carried_file = carried_files.find_carried_file(name, carried)
+            carried_file = find_carried_file(name, carried)
             if name in seen or not (carried_file or os.path.isfile(original)):  # noqa: PTH113 (a word may be too long)
                 continue
             seen.add(name)
@@ -74,10 +72,6 @@ def find_uncarried_files(commands: Iterable[str], carried: Carried | Sequence[st
     deploys = any(_DEPLOYS.search(text.content) for text in pending)
     only_copied = set() if deploys else {each.name for each in pending if each.is_compose_file}
     return [replace(file, may_be_output=file.entry in written) for file in needed if file.named_by not in only_copied]
-
-
-def find_carried_file(name: str, carry: Iterable[str], project: Path) -> Path | None:
-    return carried_files.find_carried_file(name, carried_files.list_entries(carry, project))
 
 
 def _list_named_files(text: _Text, project: Path) -> Iterator[tuple[str, Path]]:
@@ -104,6 +98,8 @@ def _list_paths(text: _Text) -> Iterator[str]:
     for word in _WORD.finditer(_mark_own_directory(content)):
         if word["directory"]:
             directory = _join(directory, word["directory"])
+        elif word["path"] == "make":
+            yield from (_join(directory, name) for name in MAKEFILE_NAMES)
         elif re.search("[./_-]", word["path"]):  # a plain word, such as `backup`, is rarely a file
             yield _join(directory, word["path"])
 

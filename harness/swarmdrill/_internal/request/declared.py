@@ -14,6 +14,7 @@ from itertools import chain
 
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.lab.servers.shares import EXPORTS_DIRECTORY, find_share
+from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.disaster_traits import DataImpact, traits_of
 from swarmdrill._internal.request.drill_file import CustomName, LoadedDrill, Query
@@ -298,7 +299,13 @@ class DeclaredData:
             volumes = {each.name for each in self.mounts if each.aliases}
             bind_paths = {mount.name for mount in self.mounts if mount.kind == "bind"}
             matches = self.resolve_stores(entry) & (volumes | bind_paths)
-            if not matches:
+            if not matches and (entry == "." or "/" in entry):
+                error = message(
+                    "No service mounts {name}. If the steps write to it, write {path}, where they run.",
+                    name=entry,
+                    path=os.path.normpath(f"{PROCEDURE_DIRECTORY}/{entry}") + ("/" if entry.endswith("/") else ""),
+                )
+            elif not matches:
                 error = message(
                     "{name} is neither an absolute path nor a volume that a service mounts. Volumes: {names:,}",
                     name=entry,

@@ -12,14 +12,14 @@ from swarmdrill._internal.base.messages import message
 # In a container or under sudo, the checkout belongs to another user. Git then refuses it, because its configuration
 # could name a program to run; for these commands, only core.fsmonitor can.
 _GIT = ("git", "-c", "safe.directory=*", "-c", "core.fsmonitor=")
+_NOT_IGNORED = 1  # outside a work tree, check-ignore exits 128
 
 
 def is_in_repository(project: Path) -> bool:
     """Return whether the project is in a work tree that does not ignore it. Raises UsageProblem."""
-    root = project.resolve()
-    if not any(os.path.lexists(directory / ".git") for directory in (root, *root.parents)):
-        return False
-    return os.path.lexists(root / ".git") or not _run_git(project, "check-ignore", "--quiet", ".").ok
+    if os.path.lexists(project / ".git"):
+        return True
+    return bool(shutil.which("git")) and _run_git(project, "check-ignore", "--quiet", ".").exit_status == _NOT_IGNORED
 
 
 def list_tracked_files(project: Path) -> list[str]:

@@ -7,6 +7,7 @@ import yaml
 
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.preflight.needed_files import find_uncarried_files
+from swarmdrill._internal.request.carried_files import list_entries
 from swarmdrill._internal.request.drill_file import CREATE_REPOSITORY, Drill
 
 STACK = """\
@@ -85,8 +86,10 @@ def test_files_that_a_script_needs(script, needed):
     Path("restic-password").touch()
     Path("seed.sql").write_text("insert into pages values ('page.html');")
     Path("tool.py").write_text("import os\nfrom helpers import run\n")
-    assert [each.entry for each in find_uncarried_files(["./backup.sh"], ["backup.sh"], Path())] == needed
-    assert find_uncarried_files(["./backup.sh"], ["backup.sh", *needed], Path()) == []
+    assert [
+        each.entry for each in find_uncarried_files(["./backup.sh"], list_entries(["backup.sh"], Path()), Path())
+    ] == needed
+    assert find_uncarried_files(["./backup.sh"], list_entries(["backup.sh", *needed], Path()), Path()) == []
 
 
 @pytest.mark.parametrize(

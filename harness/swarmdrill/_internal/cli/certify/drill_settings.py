@@ -12,6 +12,7 @@ from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.flags import CertifyOptions
 from swarmdrill._internal.cli.engine_choice import choose_engine_for_version
 from swarmdrill._internal.cli.shared_options import EngineOptions, GivenSettings
+from swarmdrill._internal.lab.machines.build import sources
 from swarmdrill._internal.lab.machines.planning import needs_newer_client
 from swarmdrill._internal.preflight.checks import check_drill
 from swarmdrill._internal.request.compose_file import ComposeFile
@@ -25,8 +26,10 @@ def derive_settings(drill: LoadedDrill, given: GivenSettings, **overrides: objec
     settings = read_requested_settings(drill, given, **overrides)
     settings = replace(settings, engine=choose_engine_for_version(settings.engine))
     packages = drill.spec.client.packages
-    if not settings.client and not drill.spec.servers.endpoints and needs_newer_client(packages, settings.engine):
-        return replace(settings, client=tuple(packages))  # builds them into an image of its own
+    if packages and not settings.client and not drill.spec.servers.endpoints:
+        # This host's apt fetches the packages for the running client. Otherwise they need an image of their own.
+        needs_image = not sources.has_apt() or needs_newer_client(packages, settings.engine)
+        return replace(settings, client=tuple(packages)) if needs_image else settings
     return settings
 
 
