@@ -22,11 +22,12 @@ STEPS = [
     {"run": f"PGPASSWORD=inline{PLANTED} true"},
     {"run": f"cat http://backup:url{PLANTED}@vault.invalid/?id=query{PLANTED}", "allow_failure": True},
     {"run": "true", "name": f"log in with token=name{PLANTED}", "stdin": f"input{PLANTED}"},
+    {"run": f"sshpass -p named{PLANTED} scp", "name": "copy it off the node"},
 ]
 DRILL = {
-    "backup": [*STEPS, STOP, {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}, START],
+    "backup": [*STEPS, {"run": f"mysqldump -pdash{PLANTED}"}, STOP, {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}, START],
     "restore": [STOP, {"run": f"rm -rf {SWARM} && cp -a /root/state {SWARM}"}, START],
-    "probes": [{"http": f"http://{{node}}:8080/?id=probe{PLANTED}"}],
+    "probes": [{"http": f"http://{{node}}:8080/path{PLANTED}?id=probe{PLANTED}"}],
     "upgrade": {"before": STEPS},
 }
 
@@ -35,7 +36,7 @@ DRILL = {
 def project(fake_time, tmp_path):
     with simulated_project(fake_time, tmp_path) as project:
         HttpProbes(project.world)
-        project.handlers.reply(r"PGPASSWORD=\S+ true")
+        project.handlers.reply(r"PGPASSWORD=\S+ true|sshpass .*|mysqldump .*")
         project.write_stack({"web": WEB})
         project.write_drill(DRILL)
         yield project
@@ -56,7 +57,7 @@ def test_outcome_of_certify_has_no_password(project, events):
 
     assert (outcome.verdict, outcome.tested_state) == ("restores", True)
     assert PLANTED not in repr(outcome) + repr(events)
-    assert outcome.steps[0].line == "PGPASSWORD=[redacted] true"
+    assert outcome.steps[0].line == "backup.0"
 
 
 def test_reports_of_upgrade_have_no_password(project, events, capsys):
@@ -67,6 +68,7 @@ def test_reports_of_upgrade_have_no_password(project, events, capsys):
     texts |= {"terminal": "".join(capsys.readouterr()), "events": repr(events)}
     assert [name for name, text in texts.items() if PLANTED in text] == []
     assert "PGPASSWORD=[redacted] true" in texts["upgrade.md"]
+    assert "PGPASSWORD" not in texts["upgrade.json"] + texts["upgrade.html"]
 
 
 @pytest.mark.parametrize(

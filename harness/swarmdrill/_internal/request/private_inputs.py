@@ -20,7 +20,9 @@ _LITERAL_SETTING = re.compile(
     r"""(?<![\w.$-])(?P<name>[\w.-]+)["']?[ \t]*(?P<separator>:[-=]|=|:(?=[ \t"]))[ \t]*"""
     r"""(?=(?P<value>'[^'\n]+|"[^"\n$`]+"|[^\s"'$`([{}#][^\s,;}]*))"""
 )
-_URL_QUERY = re.compile(r"(://[^\s?]*\?)[^\s'\"$]*=[^\s'\"$]+")
+_URL_QUERY = re.compile(r"(://[^\s?]*\?)[^\s'\"$]*=[^\s'\"$\\]+")
+# These say where a password comes from.
+_REFERENCE_NAME = re.compile(r"password_env|secrets|.*[-_](fd|file|command)", re.IGNORECASE)
 _COMMENT_LINE = re.compile(r"(?m)^[ \t]*#.*")
 _SCRIPT_SUFFIXES = (".sh", ".bash")
 _PATHS_PER_CALL = 200
@@ -69,7 +71,8 @@ def _spells_out_secret(line: str, *, is_script: bool) -> bool:
     for setting in _LITERAL_SETTING.finditer(line):
         name, value = setting["name"], setting["value"].strip("\"'")
         is_prose = is_script and setting["separator"] == ":"
-        is_reference = name == "password_env" or LOCATION.match(value) or (name == "secrets" and not is_script)
+        is_placeholder = value.startswith(".*") or (value.isupper() and name.endswith(value))
+        is_reference = _REFERENCE_NAME.fullmatch(name) or LOCATION.match(value) or is_placeholder
         if looks_secret(name, value) and not is_prose and not is_reference:
             return True
     return False

@@ -23,6 +23,7 @@ PRIVATE = {
 PUBLIC = {
     "rotate-keys.sh": '#!/bin/sh\nPGPASSWORD="$1" pg_dump --password=$(cat f) postgres://a:${B}@db\necho passed: all\n',
     "prompts.sh": '#!/bin/sh\n# password=a\nread -p "Password: " x\nRESTIC_PASSWORD_FILE=/etc/x\n: ${KEY:?unset}\n',
+    "gpg.sh": "#!/bin/sh\ngpg --passphrase-fd=3 --password-file=local\n",
     "seed.sql": "insert into t values (1);\n",
 }
 

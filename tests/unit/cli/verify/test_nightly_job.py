@@ -132,7 +132,7 @@ class TestCheck:
         os.utime("copy/manager1/uploads.tgz", (0, time.time() - 40 * 86400))
         capsys.readouterr()
         assert job.run("--check") == GOOD
-        assert "uploads.tgz is the newest of its kind" in " ".join(capsys.readouterr().err.split())
+        assert re.search(r"uploads.tgz in .* is the newest of its kind", " ".join(capsys.readouterr().err.split()))
 
     @pytest.mark.parametrize(
         ("argument", "is_absent"),
