@@ -99,7 +99,7 @@ def _complete_recording(
     findings = list_findings(recording, policy)
     causes = {failure.cause for failure in without_warnings(findings)}
     if causes - {Cause.TARGET_MISSED}:
-        require_step_needs_met(context.step_runner.runs, context.declared, has_drill_failed=True)
+        require_step_needs_met(context.step_runner.runs, context.declared, context.roles, has_drill_failed=True)
     return replace(
         recording,
         health=_read_health(context, findings, engine_activity),

@@ -14,6 +14,7 @@ from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.base.statistics import wilson_interval
 from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STATEMENT, NO_FAULTS_CAVEAT, count_unchecked
 from swarmdrill._internal.commands.certify.faults.outcome import FaultReport
+from swarmdrill._internal.explain.step_errors import without_notices_of
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.database_results import DatabaseResult
 from swarmdrill._internal.judge.faults.names import Fault
@@ -314,6 +315,10 @@ def _summarize_trials(
     verdicts = [each.verdict for each in completed]
     worst_trials = [each for each in completed if each.verdict is worst_verdict(verdicts)]
     worst_trial = max(worst_trials, key=lambda each: bool(each.step_errors), default=last_trial)
+    step_errors = worst_trial.step_errors
+    if worst_trial.verdict is not DrillVerdict.RESTORES:
+        passed = [errors for each in outcomes if each.verdict is DrillVerdict.RESTORES for errors in each.step_errors]
+        step_errors = tuple(without_notices_of(step_errors, passed))
     causes = [cause for each in completed for cause in each.unknown_causes]
     if len(completed) < trial_count:  # a trial whose lab broke has no outcome
         verdicts.append(DrillVerdict.UNKNOWN)
@@ -346,7 +351,7 @@ def _summarize_trials(
         course=worst_trial.course,
         empty_stores=worst_trial.empty_stores,
         load_balancers=worst_trial.load_balancers,
-        step_errors=worst_trial.step_errors,
+        step_errors=step_errors,
         transcript=worst_trial.transcript,
         never_ran=tuple(dict.fromkeys(name for each in completed for name in each.never_ran)),
         tested_state=last_trial.tested_state,
