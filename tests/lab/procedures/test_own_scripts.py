@@ -119,3 +119,21 @@ def test_live_copy_of_sqlite_is_not_proven(product: Product) -> None:
     drill |= {"carry": ["restore.sh"], "restore": [{"name": "restore", "run": "./restore.sh", "on": "manager1"}]}
     certificate = certify(product, drill, exit_code=3)
     assert any("/mnt/appdata/notes" in name for name in certificate["unproven"])
+
+
+def test_backup_and_rollback_of_upgrade_see_neither_the_probe_nor_the_added_web_server(product: Product) -> None:
+    options = (*SCRIPTS, "--destination=/srv/backup", "--disaster=stack-removed")
+    drill = draft(product, "state-unpacked-too-deep", *options)
+    count = {"run": "test $(docker service ls -q | wc -l) = 1 && ! docker ps -a | grep swarmdrill", "on": "manager1"}
+    prune = {"run": "docker system prune --all --force", "on": "manager1"}
+    restore = "systemctl stop docker && rm -r /var/lib/docker/swarm && tar -xzf /srv/backup/backup.tar.gz -C /"
+    drill["lab"]["managers"] = 1
+    drill |= {"probes": [], "backup": [count, prune, *drill["backup"]]}
+    drill["restore"] = [count, {"run": f"{restore} && systemctl start docker", "on": "manager1"}]
+    path, reports = product.tmp_path / "project" / "drill.yaml", product.tmp_path / "reports"
+    path.write_text(yaml.safe_dump(drill), encoding="utf-8")
+    arguments = ("--from=26.1.5", "--to=28.5.2", f"--drill={path}", f"--reports-dir={reports}")
+    process = product.swarmdrill("upgrade", *arguments, seconds=1500)
+    print(process.stdout, process.stderr)
+    assert process.returncode == 0
+    assert all(rollback["works"] for rollback in json.loads((reports / "upgrade.json").read_bytes())["way_back"])

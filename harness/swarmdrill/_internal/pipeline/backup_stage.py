@@ -67,7 +67,6 @@ def run_backup(
     context.refresh_roles()  # the leader may have changed
     passed_last_check = not journal.checkpoints or not journal.checkpoints[-1].assess().failures
     is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier_findings)
-    context.probe_deployment.remove(cluster)
     with showing_task_errors(create_observer(deployment, since=0)):
         context.data_tracker.before_backup(context.roles, backup_number, is_healthy=passed_last_check)
     backup_paths = context.spec.keep if download else ()  # `keep` lists the paths to which the backup writes
@@ -78,6 +77,7 @@ def run_backup(
     # `state_before` is out of date if `before_backup` has just run the drill's steps that change its test data.
     if not state_before or context.spec.data.change:
         state_before = _read_state(context)
+    context.probe_deployment.remove(cluster)
     database_watch = context.data_tracker.databases.watching_files(cluster)
     save_hold = context.data_tracker.databases.holding_saves(cluster)
     context.monitor.sample_tasks()  # or the timeline would end a task that the backup stops at its last check

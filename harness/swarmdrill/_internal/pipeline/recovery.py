@@ -60,6 +60,10 @@ class _DrillObserver(Observer):
 
     def observe_basics(self) -> Observation:
         observation = super().observe_basics()
+        server = self.probe_deployment.load_server
+        if server and server.spec and observation.services is not None and server.name not in observation.services:
+            self._read_section("services", partial(server.create_again, self.cluster.machine(observation.leader)))
+            observation = super().observe_basics()
         if any(len(each.running) < each.wanted for each in (observation.services or {}).values()):
             self.shortener.poll(self.cluster)
         if observation.services is not None and not self.read_only:

@@ -28,7 +28,9 @@ from swarmdrill._internal.data import tracker
 from swarmdrill._internal.data.provisioned_files import ProvisionedFiles
 from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
 from swarmdrill._internal.lab.machines.build import packages
+from swarmdrill._internal.lab.workload.objects import list_object_names
 from swarmdrill._internal.lab.workload.probes import ProbeService
+from swarmdrill._internal.lab.workload.services import list_task_containers
 from swarmdrill._internal.observe.tasks import TaskReader
 
 OLD, NEW = "26.1.5", "28.5.2"
@@ -94,6 +96,20 @@ def upgrade(fake_time, tmp_path, managers):
     with simulated_project(fake_time, tmp_path, managers) as project:
         project.cluster.hypervisor.is_available = False  # containers, whose power cannot be cut
         yield Upgrade(project)
+
+
+def test_backup_and_rollback_find_no_service_of_the_lab(upgrade):
+    seen = []
+
+    def look(_):
+        manager = upgrade.project.cluster.managers[0]
+        with_tasks = {container.service for container in list_task_containers(manager)}
+        seen.append({*list_object_names(manager.engine, "service"), *with_tasks})
+
+    upgrade.project.handlers.perform("look", look)
+    step = {"run": "look"}
+    assert upgrade.run(backup=[step, *BACKUP], restore=[step, *RESTORE]) == [0]
+    assert seen == [{"app_web"}] * 2
 
 
 @three_managers

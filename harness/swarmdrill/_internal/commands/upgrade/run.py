@@ -14,7 +14,7 @@ from swarmdrill._internal.base.note_kinds import NoteKind
 from swarmdrill._internal.base.phases import Milestone
 from swarmdrill._internal.commands.upgrade import comparison, holds, load, mixed_versions, task_changes
 from swarmdrill._internal.commands.upgrade.attribution import OverloadGuard, require_upgrade_at_fault
-from swarmdrill._internal.commands.upgrade.built_in import read_built_in_drill
+from swarmdrill._internal.commands.upgrade.built_in import find_load_server, read_built_in_drill
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
 from swarmdrill._internal.commands.upgrade.failing_services import find_startup_errors, require_excused
 from swarmdrill._internal.commands.upgrade.images import ImageTracker
@@ -176,7 +176,11 @@ def _create_context(
         drill = copy(drill)
         drill.spec = drill.spec.model_copy(update={"judge": drill.spec.judge.model_copy(update={"ids": "same"})})
     drill_request = replace(drill_request, drill=drill)
-    context = DrillContext.create(drill_request, cluster, client, ignored_fields=VERSION_SPECIFIC_FIELDS)
+    has_own_backup = restores_state(drill.spec) and not drill.is_generated and not results.plan.swarm_copy
+    load_server = find_load_server(drill) if has_own_backup else None
+    ignored_fields = [*VERSION_SPECIFIC_FIELDS, *(load_server.ignored_fields if load_server else ())]
+    context = DrillContext.create(drill_request, cluster, client, ignored_fields)
+    context.probe_deployment.load_server = load_server
     context.journal.checkpoints = results.notes.checkpoints
     context.monitor.requests_per_second = load.SETUP_REQUESTS_PER_SECOND
     context.monitor.interval_factor = load.rate_divisor(results.speed.pace, is_emulated=cluster.lab.plan().pace > 1)

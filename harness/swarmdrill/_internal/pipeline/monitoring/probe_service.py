@@ -28,6 +28,7 @@ from swarmdrill._internal.lab.workload.objects import create_config, create_netw
 from swarmdrill._internal.lab.workload.options import FileMount
 from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.observe.observer import SCHEDULING_TEST_PREFIX
+from swarmdrill._internal.pipeline.monitoring.load_server import LoadServer
 from swarmdrill._internal.pipeline.monitoring.monitor import DRILL_LABEL
 from swarmdrill._internal.request.stacks.substitutes import STAND_IN_IMAGE
 
@@ -47,12 +48,14 @@ class ProbeDeployment:
         has_canaries: false for a procedure that recreates the swarm's objects, because it cannot know them.
         uses_stand_in: one of the user's images has taken the name of the built-in one.
         swarm_restarts_tasks: false if the monitor does that (`probe_restarts`).
+        load_server: another service of the lab's, which is removed along with it.
     """
 
     service: ProbeService = field(default_factory=lambda: ProbeService(PROBE_SERVICE, PROBE_SERVICE))
     has_canaries: bool = False
     uses_stand_in: bool = False
     swarm_restarts_tasks: bool = True
+    load_server: LoadServer | None = None
     is_created: bool = False
     _is_starting: bool = False
 
@@ -98,20 +101,22 @@ class ProbeDeployment:
         return True
 
     @contextmanager
-    def removed(self, cluster: Cluster) -> Iterator[None]:
+    def removed(self, cluster: Cluster, *, keeps_load_server: bool = False) -> Iterator[None]:
         """Remove the service before the user's steps in the block. The next check of the swarm creates it again."""
-        self.remove(cluster)
+        self.remove(cluster, keeps_load_server=keeps_load_server)
         yield
         self.reload_image(cluster)
 
-    def remove(self, cluster: Cluster) -> None:
+    def remove(self, cluster: Cluster, *, keeps_load_server: bool = False) -> None:
         """Remove the service and any unfinished scheduling test, and wait for their containers. Raises LabBroken."""
         self.is_created = self._is_starting = False
         what = message("remove service {name}", name=self.service.name)
+        load_server = None if keeps_load_server else self.load_server
         try:
             with trace.polling():
-                has_leader = cluster.wait(what, partial(_poll_services_removed, cluster), seconds=_STOP_SECONDS)
-                describe_task = partial(_describe_remaining_task, has_leader=has_leader)
+                poll = partial(_poll_services_removed, cluster, load_server)
+                has_leader = cluster.wait(what, poll, seconds=_STOP_SECONDS)
+                describe_task = partial(_describe_remaining_task, load_server=load_server, has_leader=has_leader)
                 cluster.wait_for_each(what, describe_task, seconds=_STOP_SECONDS, machines=cluster.machines)
         except ConditionNotMet as problem:
             text = message("the lab could not remove its own service: {why}", why=summarize_error(problem))
@@ -123,11 +128,12 @@ class ProbeDeployment:
             cluster.on_each(partial(reload_built_in_image, is_stand_in=self.uses_stand_in), cluster.machines)
 
 
-def _is_own_service(name: str) -> bool:
-    return name == PROBE_SERVICE or name.startswith(SCHEDULING_TEST_PREFIX)
+def _is_own_service(name: str, load_server: LoadServer | None = None) -> bool:
+    is_load_server = load_server is not None and name == load_server.name
+    return name == PROBE_SERVICE or name.startswith(SCHEDULING_TEST_PREFIX) or is_load_server
 
 
-def _poll_services_removed(cluster: Cluster) -> Answer[bool]:
+def _poll_services_removed(cluster: Cluster, load_server: LoadServer | None) -> Answer[bool]:
     """Remove the lab's services, and return whether there is a leader. Without one, no step can see them either."""
     if not current_leader(cluster):
         return Done(False)
@@ -135,18 +141,20 @@ def _poll_services_removed(cluster: Cluster) -> Answer[bool]:
         leader = wait_for_leader(cluster)
         for name in filter(_is_own_service, list_object_names(leader.engine, "service")):
             services.remove(leader, name)
+        if load_server:
+            load_server.remove(leader)
     except DaemonError as problem:
         return NotYet(summarize_error(problem))
     return Done(True)
 
 
-def _describe_remaining_task(machine: Machine, *, has_leader: bool) -> Message:
+def _describe_remaining_task(machine: Machine, *, load_server: LoadServer | None, has_leader: bool) -> Message:
     """Remove the lab's containers that Swarm may never remove, and say whether the machine had any."""
     why = message("remove service {name}", name=PROBE_SERVICE)
     try:
         containers = machine.engine.listed(CONTAINERS.full_documents, _ALL_TASKS, why=why).documents()
-        own = [container for container in containers if _is_own_service(container["Labels"][_SERVICE_LABEL])]
-        if abandoned := [container["Id"] for container in own if not has_leader or container["State"] == "exited"]:
+        own = [task for task in containers if _is_own_service(task["Labels"][_SERVICE_LABEL], load_server)]
+        if abandoned := [task["Id"] for task in own if not has_leader or task["State"] == "exited"]:
             machine.engine.docker("rm", "--force", *abandoned, why=why)
     except DaemonError, LabBroken:  # Docker or the machine is down, and its tasks with it
         return NO_MESSAGE

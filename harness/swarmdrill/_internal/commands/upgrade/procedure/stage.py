@@ -54,7 +54,8 @@ class ProcedureStage:
         timeline = EngineTimeline()
         driver = Driver(self.installer, self.watch, timeline, notes.commands, self._describe_left_data)
         self.watch.on_sighting = self._note_left_data
-        with context.probe_deployment.removed(context.cluster), left_to_procedure(self.installer):
+        without_probe = context.probe_deployment.removed(context.cluster, keeps_load_server=True)
+        with without_probe, left_to_procedure(self.installer):
             run_steps = driver.roll_back if self.is_rollback else driver.run
             run_steps(self.results.plan)
         notes.step_starts += [turn.began for turn in driver.turns]
