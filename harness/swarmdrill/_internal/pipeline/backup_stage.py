@@ -86,7 +86,7 @@ def run_backup(
         began = time.time()
         step_runs = context.procedure.backup(context.roles)
         require_steps_unaffected_by_writer(step_runs)
-        require_step_needs_met(context.step_runner.runs, context.declared)
+        require_step_needs_met(context.step_runner.runs, context.declared, context.roles)
         show_failures(step_runs)
         require_mounts_supported(cluster, step_runs)
         step_findings = [replace(finding, at_fault="backup") for finding in backup_checks.check_steps(step_runs)]

@@ -104,7 +104,7 @@ def run_restore(
             journal.recovery_times.append(times)
             step_runs = restore.run_steps()
             require_steps_unaffected_by_writer(step_runs)
-            require_step_needs_met(context.step_runner.runs, context.declared)
+            require_step_needs_met(context.step_runner.runs, context.declared, context.roles)
             show_failures(step_runs)
             require_mounts_supported(cluster, step_runs)
             step_findings = [*backup_checks.check_steps(step_runs)]

@@ -179,7 +179,7 @@ class _FaultDrill:
         runs_without_fault = [*context.step_runner.runs]
         self.first_backup_runs = [run for run in runs_without_fault if run.phase == "backup"]
         if not has_backed_up:
-            require_step_needs_met(runs_without_fault, context.declared, has_drill_failed=True)
+            require_step_needs_met(runs_without_fault, context.declared, context.roles, has_drill_failed=True)
             self.stop_reason = message("The backup does not work even without a fault")
             return
         pre_fault_backup = self._backups.good_backups[-1]
@@ -193,7 +193,7 @@ class _FaultDrill:
         good_backup = self._find_restorable_backup(pre_fault_backup)  # to recover from when a later restore fails
         if not good_backup:
             runs_without_fault += (each for each in context.step_runner.runs if each.phase == "restore")
-            require_step_needs_met(runs_without_fault, context.declared, has_drill_failed=True)
+            require_step_needs_met(runs_without_fault, context.declared, context.roles, has_drill_failed=True)
             self.stop_reason = message("The backup does not restore even without a fault")
             return
         for position, pending in reversed(self._pending_restores.items()):  # newest first
