@@ -5,10 +5,10 @@ from collections.abc import Iterable, Iterator
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.request.backup_services.recognition import BackupService
 
-# A lab test runs each of these from a draft, and checks that this list is complete.
+# A lab test runs each of these. The tests of the drafts check this list against their cases.
 TESTED_PACKAGES = frozenset(
     {"awscli", "borgbackup", "borgmatic", "duplicity", "python3-boto3", "rclone", "restic", "s3cmd", "sqlite3"}
-    | {"age", "bzip2", "pigz", "unzip", "xz-utils", "zip"}
+    | {"age", "bzip2", "make", "pigz", "unzip", "xz-utils", "zip"}
 )
 
 

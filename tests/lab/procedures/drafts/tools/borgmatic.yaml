@@ -1,0 +1,3 @@
+source_directories: [/var/lib/docker/volumes/site_borgmatic/_data]
+repositories:
+  - path: /srv/backups/borgmatic
