@@ -315,7 +315,7 @@ def test_metrics_have_each_stores_size_and_count_accepted_data(job):
     assert 'swarmdrill_verify_unproven{file="verify.prom"} 1.0' in metrics
 
 
-def test_page_names_the_restored_file_the_exclusions_and_the_placeholders(job):
+def test_page_names_the_restored_pattern_the_exclusions_and_the_placeholders(job):
     write_drill(data={"backup_files": {"uploads": "uploads*.tgz"}, "ignore": ["*.<b>"]})
     job.run()
     Path("copy/manager1/uploads-before.tgz").write_text("data")
@@ -323,9 +323,10 @@ def test_page_names_the_restored_file_the_exclusions_and_the_placeholders(job):
     job.unopened = "uploads-before.tgz"
     assert job.run() == GOOD
     page = (REPORTS / "verification.html").read_text()
-    for name in ("copy/manager1/uploads.tgz", "app_cache", "api_key", "*.&lt;b&gt;"):
+    for name in ("uploads*.tgz in copy/manager1", "app_cache", "api_key", "*.&lt;b&gt;"):
         assert re.search(f"<code>[^<]*{re.escape(name)}</code>", page)
-    assert "uploads-before" not in page
+    assert "files: 1, the newest from" in page
+    assert "uploads.tgz" not in page
 
 
 def test_page_does_not_name_files_that_only_a_wildcard_matches(job):

@@ -214,7 +214,7 @@ def test_old_entry_of_a_worker_only_warns(rehearsal):
 @pytest.mark.parametrize(("key", "installations"), [("before", 0), ("after", 1)])
 def test_failed_step_is_a_no_go_and_ends_the_rehearsal(rehearsal, key, installations):
     assert rehearsal.run(upgrade={key: [FAIL, {"run": "not simulated"}]}) == [1, "own-step-failed"]
-    assert f"manager1 to {NEW}: upgrade.{key}: `cat /missing`: exit status 1" in rehearsal.report["reasons"][0]
+    assert f"manager1 to {NEW}: upgrade.{key}: `upgrade.{key}.0`: exit status 1" in rehearsal.report["reasons"][0]
     assert len(rehearsal.packages.history) == installations
 
 
@@ -285,7 +285,8 @@ def test_whole_procedure_runs_once_and_the_outcome_records_it(rehearsal):
     assert rehearsal.run(upgrade={"steps": steps}) == [0], rehearsal.report["reasons"]
     assert rehearsal.packages.history[:3] == [("manager3", NEW), ("manager1", NEW), ("manager2", NEW)]
     commands = rehearsal.report["commands"]
-    assert [(command["run"], command["machines"]) for command in commands] == [(s["run"], [s["on"]]) for s in steps]
+    assert [command["run"] for command in commands] == ["upgrade.steps.0", "upgrade.steps.1", "upgrade.steps.2"]
+    assert [command["machines"] for command in commands] == [[step["on"]] for step in steps]
     assert rehearsal.report["procedure_seconds"] == pytest.approx(sum(c["seconds"] for c in commands), abs=1)
     assert [downtime["service"] for downtime in rehearsal.report["downtime"]] == ["app_web"]
     assert "management commands on managers with different versions" in rehearsal.report["not_covered"]
@@ -309,7 +310,7 @@ def test_error_of_apt_that_a_step_ignored_explains_the_old_version(rehearsal):
     error = "E: Held packages were changed and -y was used without --allow-change-held-packages."
     rehearsal.project.handlers.reply("./install", f"Reading package lists...\n{error}\nDone\n")
     assert rehearsal.run(upgrade={"steps": [{"run": "./install"}]}) == [1, "not-upgraded"]
-    assert rehearsal.report["reasons"][1:] == [f"`./install` printed: {error}"]
+    assert rehearsal.report["reasons"][1:] == [f"`upgrade.steps.0` printed: {error}"]
 
 
 def test_procedure_finds_no_service_of_the_lab_which_returns_for_the_checks(rehearsal):
@@ -340,7 +341,7 @@ def test_progress_names_the_failed_step(rehearsal):
         unsubscribe()
     (phase,) = (event for event in events if isinstance(event, StepFinished) and event.title == "run your procedure")
     assert phase.status == "failed"
-    assert "cat /missing" in phase.error
+    assert "`upgrade.steps.0`" in phase.error
 
 
 @pytest.mark.parametrize("workers", [1])
@@ -551,7 +552,7 @@ def test_own_rollback_takes_the_place_of_the_downgrade(rehearsal):
 @pytest.mark.parametrize(
     ("managers", "rollback", "limits", "reason"),
     [
-        (1, [FAIL], {}, "upgrade.rollback: `cat /missing`: exit status 1"),
+        (1, [FAIL], {}, "upgrade.rollback: `upgrade.rollback.0`: exit status 1"),
         (1, [{"run": f"apt-get install docker.io={OLD}"}], {}, f"runs Docker {NEW} instead of {OLD}"),
         (1, [downgrade_node("manager1"), {"run": "docker node update --availability drain manager1"}], {}, "drain"),
         (1, [downgrade_node("manager1"), REMOVE_STACK], {}, "app_web"),
