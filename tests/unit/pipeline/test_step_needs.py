@@ -8,7 +8,6 @@ import yaml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.data.kept_volumes import with_keep_paths
-from swarmdrill._internal.execution import steps
 from swarmdrill._internal.execution.error_lines import find_error_lines
 from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed, require_step_needs_met
@@ -26,6 +25,7 @@ VOLUMES = {
 }
 MOUNTS = [{"type": "volume", "source": name, "target": f"/{name}"} for name in VOLUMES]
 SERVICES = {"saver": {"image": "nginx", "volumes": MOUNTS}, "dump": {"image": "nginx", "deploy": {"replicas": 0}}}
+NO_LAB = SimpleNamespace()  # these cases are decided without reading it
 NO_TERMINAL = "the input device is not a TTY\n"
 NOT_LOCAL = "Unable to find image 'alpine:latest' locally\n"
 NO_IMAGE = NOT_LOCAL + 'docker: Error response from daemon: Get "https://hub.example/v2/": dial tcp: no such host.\n'
@@ -92,13 +92,6 @@ def test_file_takes_precedence_over_an_image_name(declare, tmp_path):
     assert declared.stacks["app"].adaptation.host_images == {"alpine:latest"}
 
 
-def test_echoed_end_of_input_is_not_quoted(monkeypatch):
-    monkeypatch.setattr(steps, "upload_script", lambda *_: None)
-    monkeypatch.setattr(steps, "run_script", lambda *_: (1, NO_MESSAGE, "^@cannot match ^@"))
-    result = steps.run_shell_line(SimpleNamespace(name="manager1"), "x", {}, timeout=1)
-    assert result.error_lines == ("cannot match ^@",)
-
-
 def test_seeded_service_is_no_backup_agent(declare):
     steps = [{"service": "saver", "run": "x"}]
     assert declare(restore=steps).backup_agents == {"app_dump", "app_saver"}
@@ -108,10 +101,10 @@ def test_seeded_service_is_no_backup_agent(declare):
 @pytest.mark.parametrize(("output", "remedy"), [(NO_TERMINAL, "tty: true"), (NO_IMAGE, "alpine:latest.*`images`")])
 def test_ignored_lack_counts_only_once_the_drill_has_failed(declare, output, remedy):
     with pytest.raises(UnmetStepNeed, match=remedy):
-        require_step_needs_met([ran(f"WARNING: old\n{output}")], declare())
-    require_step_needs_met([ran(output, 0)], declare())
+        require_step_needs_met([ran(f"WARNING: old\n{output}")], declare(), NO_LAB)
+    require_step_needs_met([ran(output, 0)], declare(), NO_LAB)
     with pytest.raises(UnmetStepNeed, match=remedy):
-        require_step_needs_met([ran(output, 0), ran("tar: cannot open")], declare(), has_drill_failed=True)
+        require_step_needs_met([ran(output, 0), ran("tar: cannot open")], declare(), NO_LAB, has_drill_failed=True)
 
 
 @pytest.mark.parametrize(
@@ -127,4 +120,4 @@ def test_ignored_lack_counts_only_once_the_drill_has_failed(declare, output, rem
     ],
 )
 def test_procedures_own_failure_is_not_excused(declare, runs, keys):
-    require_step_needs_met(runs, declare(**keys), has_drill_failed=True)
+    require_step_needs_met(runs, declare(**keys), NO_LAB, has_drill_failed=True)

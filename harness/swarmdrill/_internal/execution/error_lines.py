@@ -17,7 +17,7 @@ MAX_LINES, MAX_LINE_LENGTH = 5, 200
 _ERROR_WORDS = (
     r"\b(error|fatal|panic|warning|failed|failure|cannot|can't|could not|couldn't|unable to|denied|refused|invalid"
     r"|no such|no space|not found|not exist|not permitted|missing|unexpected|timed out|abort(ed|ing)|skipping"
-    r"|not a tty|noauth|wrongpass|insufficient)\b"
+    r"|not a tty|noauth|wrongpass|insufficient|not a docker command|unknown command|unknown (shorthand )?flag)\b"
 )
 # For GNU grep, which ignores case, to preselect the lines of a long output.
 ERROR_PATTERN = rf"{_ERROR_WORDS}|(error|exception)\b"

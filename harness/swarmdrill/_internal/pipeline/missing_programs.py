@@ -17,7 +17,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.request.drill_file import Drill
 from swarmdrill._internal.request.shell.advice import advise_on_program
 from swarmdrill._internal.request.shell.calls import StepCode
-from swarmdrill._internal.request.shell.needs import list_extra_programs
+from swarmdrill._internal.request.shell.needs import DOCKER_PLUGINS, list_extra_programs
 
 _NAME, _PATH = r"[A-Za-z0-9][\w.+-]*", r"(?:/[\w.-]+)*/s?bin/[\w.+-]+"
 _EITHER = rf"\W?(?P<program>{_NAME}|{_PATH})\W?"
@@ -30,6 +30,8 @@ _NOT_FOUND = (
 )  # fmt: skip
 # A script's own test, or Python's error. Either could be about a file, so only a well-known program counts.
 _SAYS_MISSING = re.compile(r"(?i)not (be )?(installed|found|available)|is required|missing|\binstall\b|FileNotFound")
+# Without the plugin, Docker takes the options in `docker compose -f FILE` for its own.
+_NO_PLUGIN = re.compile(r"'\w+' is not a docker command|unknown command: docker \w+|unknown (shorthand )?flag: ")
 _REMOTE_SHELL = "bash"  # how the shell behind ssh calls itself
 _NOT_FOUND_STATUS = 127
 _NOTIFIERS = ("apprise", "figlet", "mail", "mailx", "msmtp", "notify-send", "ntfy", "sendmail")
@@ -79,6 +81,9 @@ def _list_suspects(run: StepRun, error: str, code: StepCode) -> list[_Missing]:
         if found := pattern.search(error):
             return [_Missing(found["program"], found["caller"])]
     called = [_Missing(call.words[0]) for call in list_extra_programs(code)]
+    if found := _NO_PLUGIN.search(error or run.result.output_tail):
+        plugins = [f"docker-{name}" for name in DOCKER_PLUGINS if name in found[0] or "flag" in found[0]]
+        return [missing for missing in called if missing.name in plugins]
     if not error and run.result.exit_code == _NOT_FOUND_STATUS:  # the script sends its errors to a file
         return called
     last_line = "" if run.succeeded else run.result.output_tail.strip().rpartition("\n")[2]

@@ -34,7 +34,7 @@ class UnmetStepNeed(UsageProblem):
 def require_step_needs_met(
     runs: Sequence[StepRun],
     declared: DeclaredData,
-    roles: MachineRoles | None = None,
+    roles: MachineRoles,
     *,
     has_drill_failed: bool = False,
 ) -> None:
@@ -54,9 +54,7 @@ def require_step_needs_met(
             raise UnmetStepNeed(message("{lines:lines}", lines=[*lacks, ignored]))
 
 
-def _find_lacks(
-    run: StepRun, runs: Sequence[StepRun], declared: DeclaredData, roles: MachineRoles | None
-) -> list[Message]:
+def _find_lacks(run: StepRun, runs: Sequence[StepRun], declared: DeclaredData, roles: MachineRoles) -> list[Message]:
     """Return what explains a failed step's first error, or any error of a step that exited 0."""
     code = read_step_code(run.step.run, list_carried_files(declared.drill))
     routine = set[str]()  # the step has got past these before
@@ -70,12 +68,13 @@ def _find_lacks(
             errors.append(line)
     lacks = []
     for number, error in enumerate(errors if run.succeeded else errors[:1] or [""]):
-        lack = _describe_missing_terminal(run, error) or _describe_missing_image(run, errors[number:], declared)
-        if roles and not lack:
-            lack = describe_missing_program(run, error, code, declared.drill.spec, roles)
-            lack = lack or describe_blocked_step(run, error, code, runs, declared, roles)
-            lack = lack or _describe_refusal(run, error, declared, roles)
-        lacks.append(lack)
+        lacks.append(
+            _describe_missing_terminal(run, error)
+            or _describe_missing_image(run, errors[number:], declared)
+            or describe_missing_program(run, error, code, declared.drill.spec, roles)
+            or describe_blocked_step(run, error, code, runs, declared, roles)
+            or _describe_refusal(run, error, declared, roles)
+        )
     return list(dict.fromkeys(filter(None, lacks)))
 
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.execution.steps import title_of
-from swarmdrill._internal.lab.machines.programs import may_provide
+from swarmdrill._internal.lab.machines.programs import UPGRADE_PACKAGES, find_package, may_provide
 from swarmdrill._internal.request.carried_scripts import list_carried_files
 from swarmdrill._internal.request.drill_file import Drill, LoadedDrill, Step
 from swarmdrill._internal.request.fields import On
@@ -44,6 +44,7 @@ def list_step_lacks(
         for call in list_extra_programs(code):
             is_on_client = step.on == On.CLIENT and not call.is_remote
             is_known = (call.program, is_on_client) in reported or call.program in carried_names
+            is_known |= key_path[0] == "upgrade" and find_package(call.program) in UPGRADE_PACKAGES
             if not is_known and not _is_provided(call, drill.spec, all_calls, is_on_client=is_on_client):
                 reported.add((call.program, is_on_client))
                 yield key_path, _describe_program(subject, call, drill.spec, is_on_client=is_on_client)

@@ -37,7 +37,7 @@ def write_stack(mounts, deploy=None, **volumes):
 
 
 def write_drill(**lab):
-    steps = {"backup": [{"run": "x"}], "restore": [{"run": "y"}]}
+    steps = {"backup": [{"run": "true"}], "restore": [{"run": "true"}]}
     drill = {"version": 1, "stack": "compose.yaml", "lab": {"network": "isolated", **lab}, **steps}
     Path("drill.yaml").write_text(yaml.safe_dump(drill))
     return read_drill(Path("drill.yaml"))

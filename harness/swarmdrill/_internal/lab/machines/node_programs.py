@@ -1,4 +1,4 @@
-"""The names in /usr/bin and /usr/sbin of the default node image. A lab test compares them with a real node."""
+"""The programs in the PATH of the default node image. A lab test compares them with a real node."""
 
 _NAMES = """
     add-shell addgroup adduser agetty apt apt-cache apt-cdrom apt-config apt-get apt-mark arch arpd arptables
@@ -48,5 +48,6 @@ _NAMES = """
     vim.tiny vipw visudo vmstat w wall watch wc wcurl wdctl whereis which which.debianutils who whoami wipefs x86_64
     xargs xtables-legacy-multi xtables-monitor xtables-nft-multi yes ypdomainname zcat zcmp zdiff zdump zegrep zfgrep
     zforce zgrep zic zless zmore znew zramctl zstd zstdcat zstdgrep zstdless zstdmt
+    apply-daemon-json attach-disk data-root digest-files follow-engine-log load-workload node-disk node-init wipe-engine
 """
 NODE_PROGRAMS = frozenset(_NAMES.split())

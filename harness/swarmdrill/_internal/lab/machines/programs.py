@@ -34,8 +34,10 @@ _PROGRAMS_BY_PACKAGE = {
     "bzip2": "bzip2 bunzip2 bzcat",
     "cifs-utils": "mount.cifs",
     "cron": "crontab",
+    "docker-buildx": "docker-buildx",
     "docker-compose": "docker-compose",
     "gettext-base": "envsubst",
+    "lsb-release": "lsb_release",
     "lvm2": "lvcreate lvremove lvs vgs",
     "mailutils": "mail mailx",
     "mariadb-client": "mariadb mariadb-admin mariadb-dump mysql mysqladmin mysqldump",
@@ -53,6 +55,8 @@ _PROGRAMS_BY_PACKAGE = {
     "valkey-tools": "valkey-cli",
     "xz-utils": "unxz xz xzcat",
 }
+# Any server has these, and upgrade procedures use them without installing them. Ansible needs python3-apt.
+UPGRADE_PACKAGES = ("dbus", "gnupg", "lsb-release", "python3-apt", "wget")
 _DEPENDENCIES = {"borgmatic": "borg", "duply": "duplicity"}
 
 

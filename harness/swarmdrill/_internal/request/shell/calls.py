@@ -133,7 +133,7 @@ class _Reader:
         self._visited.add(call)
         name, *arguments = call.words
         inner = replace(call, is_confirmed=call.is_confirmed or any(map(_ASKS_NOTHING.fullmatch, arguments)))
-        if name in self._functions and not call.is_remote:
+        if name in self._functions:
             script, body = self._functions[name]
             self._follow(body, replace(inner, script=script), depth)
         elif name in (".", "source") and arguments:

@@ -27,5 +27,6 @@ def read_recipes(makefile: str, goals: Sequence[str]) -> list[str]:
         for rule in rules:
             if target in rule["targets"].split():
                 wanted += [name for name in rule["needs"].split() if name not in wanted]
-                lines += [_REFERENCE.sub(look_up, line.lstrip("\t @+-")) for line in rule["recipe"].splitlines()]
+                recipe = rule["recipe"].replace("$$@", UNKNOWN).replace("$@", target)
+                lines += [_REFERENCE.sub(look_up, line.lstrip("\t @+-")) for line in recipe.splitlines()]
     return list(filter(None, lines))

@@ -11,6 +11,7 @@ _PROGRAM = re.compile(r"(/usr(/local)?)?/s?bin/[\w.+-]+|[A-Za-z0-9][\w.+-]*")
 _LOOKUP = r"(?:command -v|which|type(?: -\w)?|hash) +[\"']?([\w.+-]+)"
 _OPTIONAL_PROGRAM = re.compile(rf"\b(?:if|elif) +(?:\[+ -[xn] \"?\$\()?{_LOOKUP}|(?<!! ){_LOOKUP}[^\n|;]*&&")
 _TAR_COMPRESSORS = {"j": "bzip2", "J": "xz", "--bzip2": "bzip2", "--xz": "xz"}
+DOCKER_PLUGINS = ("buildx", "compose")
 _TERMINAL = "/dev/tty"
 _REQUIRES_TERMINAL = re.compile(r"-t [01] \]\]? *\|\|[^\n]*\b(exit|die)\b")
 _PYTHON_PROMPT = re.compile(r"(?m)^[^#\n]*(?<![\w.])(input|getpass\.getpass|getpass)\(")
@@ -24,7 +25,7 @@ def list_extra_programs(code: StepCode) -> list[Call]:
     """Return a call of each program that a plain node lacks, and that the code does not seem to do without."""
     optional = {first or second for first, second in _OPTIONAL_PROGRAM.findall(code.text)}
     calls: dict[tuple[str, bool], Call] = {}
-    for call in [*code.calls, *filter(None, map(_find_compressor, code.calls))]:
+    for call in [*code.calls, *filter(None, map(_find_helper, code.calls))]:
         name = call.program
         is_at_hand = name in BUILT_INS or name in NODE_PROGRAMS or name in optional
         may_be_function = code.has_unread_functions and not find_package(name)
@@ -33,8 +34,10 @@ def list_extra_programs(code: StepCode) -> list[Call]:
     return list(calls.values())
 
 
-def _find_compressor(call: Call) -> Call | None:
-    """Return the call that tar makes for an option such as -J."""
+def _find_helper(call: Call) -> Call | None:
+    """Return the call that Docker makes for a plugin's command, or tar for an option such as -J."""
+    if (command := "".join(_docker_arguments(call)[:1])) in DOCKER_PLUGINS:
+        return Call((f"docker-{command}",), is_remote=call.is_remote, script=call.script)
     for position, word in enumerate(call.words[1:] if call.program == "tar" else ()):
         has_letters = re.fullmatch(r"-?[A-Za-z]+" if position == 0 else r"-[A-Za-z]+", word)
         for option in word if has_letters else [word]:

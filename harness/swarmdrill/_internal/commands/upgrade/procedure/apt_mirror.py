@@ -14,14 +14,13 @@ from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.lab.machines.build import docker_repository, packages, releases, sources
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 from swarmdrill._internal.lab.machines.plan import CLIENT_OCTET
+from swarmdrill._internal.lab.machines.programs import UPGRADE_PACKAGES
 from swarmdrill._internal.lab.servers import names, units
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 ROOT = "/var/cache/swarmdrill-mirror"  # on the client
 _PROGRAM = "serve-packages"
 _OCTET = CLIENT_OCTET + 4  # after the addresses of the drill's own servers
-# Any server has these, and procedures use them without installing them. Ansible needs python3-apt.
-_INSTALLED_TOOLS = ("dbus", "gnupg", "lsb-release", "python3-apt", "wget")
 # Procedures install these on the way. Docker's rootless extras depend on dbus-user-session.
 _OFFERED_TOOLS = (
     *("apt-transport-https", "apt-utils", "aptitude", "dbus-user-session", "dirmngr", "git", "gnupg-agent", "gnupg2"),
@@ -79,7 +78,7 @@ def download_offered_packages(original: EngineRelease, target: EngineRelease, dp
     for release in (original, select_build_for_suite(target, original.suite)):
         debs += [*packages.download_engine_packages(release), *packages.download_companion_packages(release)]
     if sources.has_apt():
-        tools = (*_INSTALLED_TOOLS, *_OFFERED_TOOLS)
+        tools = (*UPGRADE_PACKAGES, *_OFFERED_TOOLS)
         debs += packages.download_tool_packages(original, tools, dpkg_status, skip_unknown=True)
     return debs
 
@@ -105,7 +104,7 @@ def _is_dockers(deb: Path) -> bool:
 def _list_usual_additions(original: EngineRelease) -> Iterator[str]:
     """Yield apt's patterns for what a server with this engine has, and a node's image lacks."""
     if sources.has_apt():
-        yield from _INSTALLED_TOOLS
+        yield from UPGRADE_PACKAGES
     for name in map(_name_of, packages.download_companion_packages(original)):
         if name in docker_repository.USUAL_PLUGINS:
             yield f"'{docker_repository.plugin_pattern(name, original.version)}'"
