@@ -54,16 +54,17 @@ def _list_routine_lines(run: StepRun, runs: Sequence[StepRun], findings: Sequenc
     """Return the lines that cannot explain the failures, because they were also printed when all went well."""
     failures = without_warnings(findings)
     is_backup_good = all(each.at_fault == "restore" and each.cause not in _STEP_FAILURES for each in failures)
-    has_step_failed = any(not other.succeeded and not other.step.allow_failure for other in runs)
+    failed_runs = [other for other in runs if not other.succeeded and not other.step.allow_failure]
     routine = set[str]()
     for other in runs if failures else ():
         if not other.succeeded:
             continue
         did_better = (other.phase, other.step) == (run.phase, run.step) and not run.succeeded
         is_setup = other.phase not in ("backup", "restore")
+        precedes_failure = any(failed.phase == "restore" or failed.step == other.step for failed in failed_runs)
         if did_better or (other.phase == "backup" and is_backup_good):
             routine.update(other.result.masked_errors)
-        elif is_setup or (other.phase == "backup" and has_step_failed):  # an error that it ignored may still matter
+        elif is_setup or (other.phase == "backup" and precedes_failure):  # an error that it ignored may matter
             routine.update(filter(is_notice, other.result.masked_errors))
     return routine
 

@@ -68,6 +68,8 @@ def _find_lacks(run: StepRun, runs: Sequence[StepRun], declared: DeclaredData, r
             errors.append(line)
     lacks = []
     for number, error in enumerate(errors if run.succeeded else errors[:1] or [""]):
+        if _PULL_FAILED.search(error) and any(map(_IMAGE_NOT_LOCAL.search, errors[:number])):
+            continue  # the image decides, which the disaster may have destroyed
         lacks.append(
             _describe_missing_terminal(run, error)
             or _describe_missing_image(run, errors[number:], declared)

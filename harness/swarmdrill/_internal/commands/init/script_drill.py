@@ -1,6 +1,7 @@
 """Fit a draft to the user's own scripts, from what they plainly show and from the user's answers."""
 
 import re
+import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -86,8 +87,9 @@ class Scripts:
         backup, restore = self.backup, self.restore
         deployed = [file for file in draft.stack_files if self.redeploys and file in restore.text]
         files = [*backup.files, *restore.files, *backup.data_files, *restore.data_files, *deployed]
-        has_makefile = any(file in MAKEFILE_NAMES for file in files)  # its rules compute the names of their files
-        return list(dict.fromkeys([".", *files] if has_makefile else files))
+        # A Makefile's rules compute the names of their files. Only git can tell which of them the lab may get.
+        carries_project = any(file in MAKEFILE_NAMES for file in files) and shutil.which("git")
+        return list(dict.fromkeys([".", *files] if carries_project else files))
 
 
 def find_only_place(ordinary: Draft, scripts: Scripts) -> str:
