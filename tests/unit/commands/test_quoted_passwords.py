@@ -25,7 +25,13 @@ STEPS = [
     {"run": f"sshpass -p named{PLANTED} scp", "name": "copy it off the node"},
 ]
 DRILL = {
-    "backup": [*STEPS, {"run": f"mysqldump -pdash{PLANTED}"}, STOP, {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"}, START],
+    "backup": [
+        *STEPS,
+        {"run": f"mysqldump -pdash{PLANTED}"},
+        STOP,
+        {"run": f"rm -rf /root/state && cp -a {SWARM} /root/state"},
+        START,
+    ],
     "restore": [STOP, {"run": f"rm -rf {SWARM} && cp -a /root/state {SWARM}"}, START],
     "probes": [{"http": f"http://{{node}}:8080/path{PLANTED}?id=probe{PLANTED}"}],
     "upgrade": {"before": STEPS},
