@@ -108,6 +108,13 @@ def test_other_missing_things_count_against_the_procedure(lab, run):
     assert lab.find_lack(run) == ""
 
 
+def test_interpreter_that_was_never_there(lab, tmp_path, monkeypatch):
+    (tmp_path / "job").write_text("#!/usr/bin/ruby\n")
+    monkeypatch.setattr(step_needs, "list_carried_files", lambda _: [tmp_path / "job"])
+    run = ran("./job", "/bin/bash: line 1: ./job: cannot execute: required file not found", 127)
+    assert "lab: {packages: [ruby]}" in lab.find_lack(run)
+
+
 def test_program_that_the_disaster_destroyed_or_that_is_there(lab):
     run = ran("restic restore", "./a.sh: line 1: restic: command not found", 127)
     assert lab.find_lack(run)

@@ -24,7 +24,7 @@ _EITHER = rf"\W?(?P<program>{_NAME}|{_PATH})\W?"
 _NOT_FOUND = (
     re.compile(rf"(?P<caller>[^\s:]+): (?:(?:line )?\d+: )?(?:exec: )?{_EITHER}: (?:command )?not found"),
     re.compile(rf"(?P<caller>[^\s:]+): (?:line \d+: |\S+: )?(?P<program>{_PATH}): (?:bad interpreter: )?No such file"),
-    re.compile(rf"(?P<caller>\b(?:env|nice|xargs|make|timeout|nohup|flock|ionice))(?:\[\d+\])?: "
+    re.compile(rf"(?P<caller>\b(?:env|nice|xargs|make|timeout|nohup|flock|ionice|stdbuf))(?:\[\d+\])?: "
                rf"(?:failed to (?:run command|execute) )?{_EITHER}: No such file"),
     re.compile(rf"(?P<caller>tar)(?: \(child\))?: {_EITHER}: Cannot exec: No such file"),
 )  # fmt: skip
@@ -32,6 +32,7 @@ _NOT_FOUND = (
 _SAYS_MISSING = re.compile(r"(?i)not (be )?(installed|found|available)|is required|missing|\binstall\b|FileNotFound")
 # Without the plugin, Docker takes the options in `docker compose -f FILE` for its own.
 _NO_PLUGIN = re.compile(r"'\w+' is not a docker command|unknown command: docker \w+|unknown (shorthand )?flag: ")
+_NO_INTERPRETER = re.compile(r"([^/\s]+): cannot execute: required file not found")
 _REMOTE_SHELL = "bash"  # how the shell behind ssh calls itself
 _NOT_FOUND_STATUS = 127
 _NOTIFIERS = ("apprise", "figlet", "mail", "mailx", "msmtp", "notify-send", "ntfy", "sendmail")
@@ -80,10 +81,13 @@ def _list_suspects(run: StepRun, error: str, code: StepCode) -> list[_Missing]:
     for pattern in _NOT_FOUND:
         if found := pattern.search(error):
             return [_Missing(found["program"], found["caller"])]
-    called = [_Missing(call.words[0]) for call in list_extra_programs(code)]
+    calls = list_extra_programs(code)
+    called = [_Missing(call.words[0]) for call in calls]
     if found := _NO_PLUGIN.search(error or run.result.output_tail):
         plugins = [f"docker-{name}" for name in DOCKER_PLUGINS if name in found[0] or "flag" in found[0]]
         return [missing for missing in called if missing.name in plugins]
+    if found := _NO_INTERPRETER.search(error):
+        return [_Missing(call.words[0]) for call in calls if call.script == found[1] and len(call.words) == 1][:1]
     if not error and run.result.exit_code == _NOT_FOUND_STATUS:  # the script sends its errors to a file
         return called
     last_line = "" if run.succeeded else run.result.output_tail.strip().rpartition("\n")[2]
