@@ -52,7 +52,7 @@ def label_entries(drill: BaseModel, directory: Path, carry: Sequence[str]) -> No
         return files
 
     for position, entry in _find_entries(drill, ()):
-        files = []
+        files: list[str] = []
         if (command := getattr(entry, "run", "")) and not getattr(entry, "service", None):  # a task has no such files
             files += _find_scripts(command, list_carried())
         if input_file := getattr(entry, "stdin_file", None):
