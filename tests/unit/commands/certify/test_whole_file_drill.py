@@ -123,7 +123,7 @@ def test_ignored_lack_of_a_terminal_explains_lost_data(drill):
     [
         ({}, PASS),
         ({"extra": "a new file"}, PASS),
-        ({MARKER: None}, PASS),  # the newest order shows which backup this is
+        ({MARKER: None}, [*PASS, "hidden-files-skipped"]),  # the newest order shows which backup this is
         ({"photo": None}, [LOSS, "data-missing"]),
         ({"photo": ""}, [LOSS, "data-truncated"]),
         ({"photo": "a pic"}, [LOSS, "data-truncated"]),
@@ -136,14 +136,14 @@ def test_ignored_lack_of_a_terminal_explains_lost_data(drill):
 )
 def test_restored_files_must_match_even_if_a_query_does(drill, flaw, expected):
     assert drill.run(QUERIED, restore=[*in_one_step(drill.restore, drill.edit(flaw)), RESTART]) == expected
-    assert drill.coverage == {"app_data": "restored" if expected == PASS else "lost"}
+    assert drill.coverage == {"app_data": "lost" if LOSS in expected else "restored"}
 
 
 @pytest.mark.parametrize(
     ("writes", "data", "expected"),
     [
         ({"log.2": "tuesday, continued"}, {}, PASS),
-        ({"photo": "another picture"}, {}, PASS),  # one of the ten updates that need no control
+        ({"photo": "another picture"}, {}, [LOSS, "data-discarded"]),
         ({"log.1": None, "log.3": "wednesday"}, QUERIED, UNPROVEN),
         ({"log.1": None, "log.3": "wednesday"}, {}, UNPROVEN),
         ({"log.1": None, "log.2": None, "log.3": "wednesday"}, QUERIED, [LOSS, "data-discarded"]),
