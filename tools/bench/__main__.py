@@ -15,7 +15,7 @@ from bench.timing import ROOT, prepare
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import quoted
 
-BENCHMARKS = ("quickstart", "flow", "overhead", "data", "retry", "verify", "nights", "upgrade", "playbook")
+BENCHMARKS = ("quickstart", "flow", "overhead", "data", "retry", "deploy", "verify", "nights", "upgrade", "playbook")
 _DEFAULT_ROUNDS = 3
 _ROUNDS_BY_BENCHMARK = {"playbook": 1}  # each of its rounds boots two labs
 

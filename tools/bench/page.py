@@ -28,6 +28,8 @@ FIGURES = {
     "data, 1000 MB, memory": ("The same with 1 GB", "MB"),
     "tutorial": ("The tutorial's passing drill", "s"),
     "restore again": ("A retry of its restore, without the database's last restart", "s"),
+    "with stacks": ("The tutorial's passing drill, which has `stack`", "s"),
+    "with deploy": ("The same drill with `deploy`", "s"),
     "real backup": ("`verify --drill` of a backup of 1 GB", "s"),
     "real backup, cpu": ("Its processor time", "s"),
     "real backup, script": ("The same restore as a script, without checks", "s"),

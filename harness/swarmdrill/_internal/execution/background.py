@@ -152,10 +152,14 @@ def _parse_step_result(state_words: Sequence[str]) -> tuple[int, Message]:
     return 1, REBOOTED
 
 
+def upload_watcher(machine: Machine, name: str) -> None:
+    machine.shell.quietly(f"cat > {_DISK_DIR}/{name}.py", (_SCRIPTS / name).read_text(encoding="utf-8"))
+
+
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
     """Start or restart a watcher: a script in `on_machines` that also starts at boot. Its output is logged."""
     path, unit = f"{_DISK_DIR}/{name}", f"swarmdrill-watch@{name}"
-    machine.shell.quietly(f"cat > {path}.py", (_SCRIPTS / name).read_text(encoding="utf-8"))
+    upload_watcher(machine, name)
     machine.shell.quietly(
         f"set -e; cat > {path}.input; rm -f {path}.output; touch {path}.output; "
         f"fallocate --keep-size --length={_RESERVED_LOG_SIZE} {path}.output || true; "
@@ -176,7 +180,7 @@ def stop_watcher(machine: Machine, name: str) -> None:
 
 
 def run_watcher_once(machine: Machine, name: str, stdin: str) -> str:
-    """Run the program of a started watcher with another input, and return its output."""
+    """Run the program of an uploaded watcher with another input, and return its output."""
     return machine.shell.quietly(f"python3 -I {_DISK_DIR}/{name}.py", stdin)
 
 

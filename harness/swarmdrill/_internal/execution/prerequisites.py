@@ -19,6 +19,7 @@ from swarmdrill._internal.execution.images.loading import (
     needs_built_in_copy,
     tag_built_in_copy,
 )
+from swarmdrill._internal.execution.placeholders import make_up_object
 from swarmdrill._internal.execution.supplied_images import tag_aliases
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.servers.shares import file_server, find_share, list_shares, require_own
@@ -27,14 +28,14 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.drill_file import Drill, LoadedDrill
-from swarmdrill._internal.request.stacks.binds import Bind, read_bind
+from swarmdrill._internal.request.stacks.binds import Bind, looks_like_file, read_bind
 from swarmdrill._internal.request.stacks.loading import interpolated_externals, interpolated_nodes
+from swarmdrill._internal.request.stacks.needs import find_needs
 from swarmdrill._internal.request.stacks.placement import EMULATED_LABEL_PREFIX
-from swarmdrill._internal.request.stacks.resolved import section
+from swarmdrill._internal.request.stacks.resolved import ResolvedStack, section
 from swarmdrill._internal.request.stacks.shares import SharedVolume, plan_shares
 
 LOAD_SECONDS = 300
-PLACEHOLDER_CONTENT = "swarmdrill-placeholder"
 _DEB_DIR = "/var/cache/swarmdrill-tools"
 
 
@@ -124,11 +125,7 @@ def create_binds(
 ) -> None:
     """Create the source paths of bind mounts. Empty ones are writable for every user; existing ones are kept."""
     binds = [*_binds_by_entry(drill, stacks, excluded_paths).values()]
-    services = (service for stack in stacks.values() for service in stack.services.values())
-    mounts = (mount for service in services for mount in service.get("volumes") or ())
-    # Propagation needs a shared root mount. systemd makes it one on a real host, but not in a container.
-    if any(section(mount, "bind").get("propagation") for mount in mounts):
-        cluster.on_each(lambda node: node.run("mount --make-shared /"), nodes)
+    _share_root_mount(stacks.values(), cluster, nodes)
     plan = plan_shares(drill.spec, stacks)
     binds += [Bind(Path(each.path), is_directory=True) for each in plan.volumes]
     shared = [each for each in binds if find_share(str(each.path), plan.shares)]
@@ -138,6 +135,35 @@ def create_binds(
         client = file_server(cluster)
         new = [each for each in shared if not (each.content and _has_files(client, each.path))]
         _create_paths(drill, new, cluster, [client])
+
+
+def create_missing_binds(
+    drill: LoadedDrill, stack: ResolvedStack, cluster: Cluster, volume_paths: Sequence[str]
+) -> list[str]:
+    """Create the sources of a stack's bind mounts that no node has, and return their entries for `external.binds`.
+
+    The `volume_paths` become directories on each node, in place of the shares that this lab lacks.
+    """
+    needs = {need.name: need for need in find_needs({"": stack}) if need.kind == "binds" and "{{" not in need.name}
+    list_existing = 'while IFS= read -r path; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done'
+    paths = "".join(f"{path}\n" for path in needs)
+    existing = cluster.on_each(lambda node: node.shell.quietly(list_existing, paths), cluster.machines) if needs else {}
+    entries = []
+    for path in sorted(needs.keys() - {line for output in existing.values() for line in output.splitlines()}):
+        entries.append(path if looks_like_file(path, needs[path].mount_target) else f"{path}/")
+    binds = [Bind(Path(entry), is_directory=entry.endswith("/")) for entry in entries]
+    binds += [Bind(Path(path), is_directory=True) for path in volume_paths]
+    _create_paths(drill, binds, cluster, cluster.machines)
+    _share_root_mount([stack], cluster, cluster.machines)
+    return entries
+
+
+def _share_root_mount(stacks: Iterable[ComposeFile], cluster: Cluster, nodes: Sequence[Machine]) -> None:
+    """Propagation needs a shared root mount. systemd makes it one on a real host, but not in a container."""
+    services = (service for stack in stacks for service in stack.services.values())
+    mounts = (mount for service in services for mount in service.get("volumes") or ())
+    if any(section(mount, "bind").get("propagation") for mount in mounts):
+        cluster.on_each(lambda node: node.run("mount --make-shared /"), nodes)
 
 
 def _has_files(machine: Machine, path: Path) -> bool:
@@ -220,8 +246,7 @@ def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], man
         _run_docker(manager, "network", "create", "--driver=overlay", "--attachable", "--", name)
     for kind, names in (("secret", external.secrets), ("config", external.configs)):
         for name in dict.fromkeys(names):
-            # Each has its own content, so that a restore which mixes them up is noticed.
-            _run_docker(manager, kind, "create", "--", name, "-", stdin=f"{PLACEHOLDER_CONTENT}-{name}")
+            _run_docker(manager, kind, "create", "--", name, "-", stdin=make_up_object(name))
 
 
 def _run_docker(node: Machine, *argv: str, stdin: str = "") -> None:

@@ -16,6 +16,7 @@ from swarmdrill._internal.execution.carried_stacks import rewrite_carried_stacks
 from swarmdrill._internal.execution.file_transfer import send_files
 from swarmdrill._internal.execution.hosts_file import write_hosts_files
 from swarmdrill._internal.execution.keep_directories import create_keep_directories
+from swarmdrill._internal.execution.placeholders import make_up_file
 from swarmdrill._internal.execution.prerequisites import pack_files, unpack_files
 from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.execution.ssh_access import connect_machines
@@ -24,10 +25,10 @@ from swarmdrill._internal.lab.servers.shares import provide_shares
 from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
-from swarmdrill._internal.request.carried_files import carried_path as carried_path  # noqa: PLC0414
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.drill_file import Drill, LoadedDrill
+from swarmdrill._internal.request.stacks.deployed import DeployedStack
 from swarmdrill._internal.request.stacks.shares import plan_shares
 from swarmdrill._internal.request.stacks.substitutes import render
 
@@ -100,7 +101,8 @@ def provision(
             if pushing_node:
                 registry.push(pushing_node)
             roles.cluster.on_each(registry.remove_images_from, nodes)
-        rewrite_carried_stacks(machines, carried, stacks or {}, share_plan)
+        if not spec.deploy:  # otherwise each deployment is adapted as it happens
+            rewrite_carried_stacks(machines, carried, stacks or {}, share_plan)
         on_lab_ready()
         prerequisites.create_binds(drill, stacks or {}, roles.cluster, nodes, excluded_paths)
         create_keep_directories(DeclaredData(drill, stacks or {}), roles, machines)
@@ -161,8 +163,10 @@ def _absolute(path: Path) -> str:
 
 
 def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles, *, host_mode_ports: bool) -> None:
-    """Deploy the stacks of a parsed drill.yaml. `host_mode_ports` bypasses the ingress mesh. Raises UsageProblem."""
+    """Deploy the stack files of a drill. `host_mode_ports` bypasses the ingress mesh. Raises UsageProblem."""
     for name, compose in stacks.items():
+        if isinstance(compose, DeployedStack):
+            continue
         with trace.phase("deploy stack {name} from the client", name=name):
             files = _copy_stack(drill, compose, roles.client, host_mode_ports=host_mode_ports)
             options = " ".join(f"--compose-file {shlex.quote(quote_compose_path(Path(each)))}" for each in files)
@@ -184,10 +188,8 @@ def _copy_stack(spec: Drill, compose: ComposeFile, client: Machine, *, host_mode
     # Files named by an absolute path must also exist at that path.
     named_absolutely = ((path, _absolute(path)) for path in compose.absolute_files() if path.is_file())
     unpack_files(client, pack_files(named_absolutely), "/")
-    # A missing file gets a placeholder that starts with `#`: secrets must not be empty, and env files ignore it.
     missing_files = [path for path in referenced_files if not path.is_file()]
-    placeholder = f"#{prerequisites.PLACEHOLDER_CONTENT}"
-    text_by_client_path = {STACKS_DIRECTORY + _absolute(path): f"{placeholder}-{path.name}" for path in missing_files}
+    text_by_client_path = {STACKS_DIRECTORY + _absolute(path): make_up_file(path) for path in missing_files}
     compose_paths = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]  # main file, then overrides
     # The model is the output of `docker stack config` plus the lab's changes, such as host-mode ports.
     model = compose.adaptation.model

@@ -4,7 +4,7 @@ import re
 import shlex
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from uuid import uuid4
 
@@ -22,6 +22,7 @@ from swarmdrill._internal.execution.service_tasks import (
     list_task_hosts,
     poll_step_place,
 )
+from swarmdrill._internal.execution.stack_adapter import StackAdapter
 from swarmdrill._internal.execution.started_tasks import temporary_copy, triggered, wait_for_new_tasks
 from swarmdrill._internal.execution.steps import (
     PROCEDURE_DIRECTORY,
@@ -61,16 +62,19 @@ class ProcedureRunner(StepRunner):
         variables: Mapping[str, str],
         resolve_services: Callable[[str], Collection[str]],
         shortener: IntervalShortener,
+        adapter: StackAdapter | None = None,
     ) -> None:
         super().__init__(variables)
         self._resolve_services = resolve_services
         self._shortener = shortener
+        self._adapter = adapter
 
     def _run_where_possible(
         self, phase: str, step: Step, roles: MachineRoles, failed: Collection[str], only: Sequence[Machine] | None
     ) -> list[StepRun]:
         if step.service is None:
-            with self._shortener.polling_during_step(roles.cluster):
+            adapting = self._adapter.adapting(roles, only) if self._adapter else nullcontext()
+            with adapting, self._shortener.polling_during_step(roles.cluster):
                 return super()._run_where_possible(phase, step, roles, failed, only)
         name = min(self._resolve_services(step.service))  # the preflight check allows only one match
         if failed:  # its task may run on any node, so a failure on any node may have left it without its input

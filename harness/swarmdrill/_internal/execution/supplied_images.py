@@ -71,13 +71,13 @@ def protect_from_pulls(
 
 def tag_aliases(stacks: Mapping[str, ComposeFile], node: Machine) -> None:
     """Give the images that a node has the aliases under which the stacks use them."""
-    for name, alias in _aliases(stacks).items():
+    for name, alias in list_aliases(stacks).items():
         if _read_digest(node, name):
             node.engine.docker("tag", name, alias, why=_WHY).or_raise()
 
 
 def describe_aliases(stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
-    for name, alias in _aliases(stacks).items():
+    for name, alias in list_aliases(stacks).items():
         yield message(
             "the registry has another image under {image}, so the supplied one runs as {alias}", image=name, alias=alias
         )
@@ -110,7 +110,8 @@ def _deployed_images(stacks: Mapping[str, ComposeFile]) -> dict[str, str]:
     }
 
 
-def _aliases(stacks: Mapping[str, ComposeFile]) -> dict[str, str]:
+def list_aliases(stacks: Mapping[str, ComposeFile]) -> dict[str, str]:
+    """Return the aliases that `protect_from_pulls` has put into the stacks, by the image's own name."""
     images = sorted(_deployed_images(stacks).values())
     return {without_alias(each): each for each in images if without_alias(each) != each}
 

@@ -19,6 +19,7 @@ from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.network_paths import compare_paths
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, Baseline, Member, Observation
 from swarmdrill._internal.judge.old_entries import is_harmless, list_old_entries, without_old_entries
+from swarmdrill._internal.judge.placeholders import with_placeholders_put_back
 from swarmdrill._internal.judge.plain_containers import check_plain_containers
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import LOAD_BALANCING, NotChecked
@@ -254,7 +255,7 @@ def check_raft(_: Baseline, now: Observation) -> Findings:
 
 def check_objects(baseline: Baseline, now: Observation) -> Findings:
     """The swarm, its objects and every acknowledged write are as they were."""
-    old_state = baseline.seen.state
+    old_state, now = baseline.seen.state, with_placeholders_put_back(baseline, now)
     if now.state is None or now.marks is None or old_state is None:
         yield now.report_unread(message("Swarm objects"), "state" if now.state is None else "marks")
         return
@@ -286,6 +287,7 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
 
 def check_secrets(baseline: Baseline, now: Observation) -> Findings:
     """Tasks read the same secret contents. Managers never reveal them, so only mounted secrets can be compared."""
+    now = with_placeholders_put_back(baseline, now)
     old_digests = baseline.seen.contents  # `contents` has, for each secret, the digests of its mounted files
     if now.contents is None or old_digests is None:
         yield now.report_unread(message("Secret contents"), "contents")

@@ -15,6 +15,7 @@ from swarmdrill._internal.judge.databases import compare_databases
 from swarmdrill._internal.judge.evidence_order import Evidence, weigh
 from swarmdrill._internal.judge.later_changes import explain_doubt
 from swarmdrill._internal.judge.moments import Fate
+from swarmdrill._internal.judge.placeholders import find_replaced_placeholders
 from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.results import Coverage
@@ -38,6 +39,7 @@ def find_missing_proof(checkpoints: Sequence[Checkpoint]) -> Iterator[MissingPro
         for store, why, advice in list_unproven_stores(checkpoints[:count]):
             yield _of_store(store, data, why, advice or "")
         yield from find_unexplained_changes(checkpoint)
+        yield from find_replaced_placeholders(checkpoint.baseline, checkpoint.observation)
     for each in compare_databases(last.baseline, last.observation):
         if _is_listed_without_store(each.database) and each.doubt and not any(each.findings()):
             yield _of_database(each.database, each.doubt, "" if each.database.engine else SUPPLY_IMAGE)

@@ -198,6 +198,7 @@ class Baseline:
     data: DataBaseline = field(default_factory=DataBaseline)
     lost_workers: tuple[str, ...] = field(default=(), kw_only=True)  # the restore may remove these from the swarm
     pinned_subnets: tuple[str, ...] = field(default=(), kw_only=True)  # those that the Compose files set
+    placeholders: tuple[str, ...] = field(default=(), kw_only=True)  # the HMACs of the values that the lab made up
 
     def old_name(self, machine: str) -> str:
         return self.former.get(machine, machine)

@@ -10,13 +10,21 @@ from swarmdrill._internal.judge.faults.observation import FaultRecording
 from swarmdrill._internal.judge.faults.properties import FaultJudgement, judge_faults
 from swarmdrill._internal.judge.findings import list_findings
 from swarmdrill._internal.judge.missing_proof import find_missing_proof, find_unexplained_changes, find_untested_data
+from swarmdrill._internal.judge.placeholders import find_replaced_placeholders
 from swarmdrill._internal.judge.policy import STRICT, Policy
-from swarmdrill._internal.judge.proof import MissingProof
+from swarmdrill._internal.judge.proof import MissingProof, list_refusals
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, without_warnings
 from swarmdrill._internal.judge.recording import Checkpoint, Recording
 from swarmdrill._internal.judge.weighing import weigh
 
 _TOO_BUSY = message("The host was too busy to send probes on time, so it is unknown whether the target was met")
+_CAUSES_OF_WRONG_PASSWORDS = {
+    Cause.NOT_SERVING,
+    Cause.SERVICE_DEGRADED,
+    Cause.DATABASE_UNUSABLE,
+    Cause.CHANGE_FAILED,
+    Cause.FAILS_AT_RESTART,
+}
 _NO_RESTORE = message("The restored swarm was not observed")
 
 
@@ -58,6 +66,13 @@ def _list_doubts(recording: Recording, causes: set[Cause]) -> list[str]:
     health = recording.health or LabHealth(())
     if causes or doubts or health.servers:
         doubts += find_culprit(causes, health).explanation
+    replaced = [
+        proof
+        for point in recording.checkpoints
+        for proof in find_replaced_placeholders(point.baseline, point.observation)
+    ]
+    if replaced and causes and causes <= _CAUSES_OF_WRONG_PASSWORDS:  # the restored data may have the placeholder
+        doubts += list_refusals(replaced)
     if causes == {Cause.TARGET_MISSED} and recording.probes_were_late:
         doubts.append(_TOO_BUSY)
     return doubts

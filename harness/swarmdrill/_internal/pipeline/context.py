@@ -14,6 +14,7 @@ from swarmdrill._internal.execution.images.loading import replaces_built_in
 from swarmdrill._internal.execution.procedure import UserProcedure, create_procedure
 from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.execution.service_steps import ProcedureRunner
+from swarmdrill._internal.execution.stack_adapter import StackAdapter
 from swarmdrill._internal.execution.steps import StepRunner
 from swarmdrill._internal.execution.supplied_images import SuppliedImage
 from swarmdrill._internal.judge.faults.names import Fault
@@ -137,7 +138,8 @@ class DrillContext:
         shortener = IntervalShortener(
             on_shortened=lambda name: all_ignored_fields.extend(shortened_fields(name)), follows_deployment=True
         )
-        step_runner = ProcedureRunner(servers.step_variables(drill), declared.resolve_services, shortener)
+        adapter = StackAdapter(request.drill, stacks)
+        step_runner = ProcedureRunner(servers.step_variables(drill), declared.resolve_services, shortener, adapter)
         roles = CurrentRoles(MachineRoles.from_cluster(cluster, client))
         procedure = create_procedure(drill, request.python_procedure, step_runner)
         data_tracker = DataTracker(declared, directory / "manifests")

@@ -31,6 +31,7 @@ from swarmdrill._internal.lab.swarm.formation import recreate_swarm
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS, Deployment, DrillContext
+from swarmdrill._internal.pipeline.deploy_steps import run_deploy_steps
 from swarmdrill._internal.pipeline.deployed_checks import require_shells, showing_task_errors
 from swarmdrill._internal.pipeline.earlier_tasks import create_earlier_tasks
 from swarmdrill._internal.pipeline.history import ageing_raft_log
@@ -75,10 +76,11 @@ def deploy_workload(
     request = context.request
     context.task_reader.output_filter = select_task_output
     with servers.attribute_errors_to_failed_servers(context.cluster):
-        _prepare_lab(context, loaded_images, on_lab_ready)
+        prepare_lab(context, loaded_images, on_lab_ready)
         supplied_images = protect_from_pulls(request.stacks, context.roles, can_pull=may_reach_registry(context.spec))
         context.step_runner.remarks += describe_aliases(request.stacks)
         on_prepared()
+        run_deploy_steps(context)
         provisioning.deploy(context.spec, request.stacks, context.roles, host_mode_ports=request.as_host)
         probe = context.probe_deployment  # after the stacks, so that their deployment finds no object of the lab's
         probe.swarm_restarts_tasks = not probe_restarts_last
@@ -96,7 +98,10 @@ def deploy_workload(
             return _record_deployment(deployment, observer, nullcontext() if has_own_history else ageing)
 
 
-def _prepare_lab(context: DrillContext, loaded_images: Collection[str], on_lab_ready: Callable[[], None]) -> None:
+def prepare_lab(
+    context: DrillContext, loaded_images: Collection[str] = (), on_lab_ready: Callable[[], None] = lambda: None
+) -> None:
+    """Do all that precedes the deployment: isolation, provisioning, external objects, `prepare` and the logins."""
     roles, drill, request = context.roles, context.spec, context.request
     network.isolate(request.drill, roles.cluster.lab)
     # This may form the swarm again, so it precedes every change to the swarm.

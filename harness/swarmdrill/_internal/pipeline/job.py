@@ -37,6 +37,7 @@ class Job[Request, Result]:
     results: list[Result] = field(default_factory=list)
     errors: list[JobError] = field(default_factory=list)
     needs_isolation: bool = True  # false if its labs may also run on a host that cannot isolate them
+    is_preliminary: bool = False  # if it succeeds, another session follows and writes the report
     is_refused: bool = False  # set once a lab has shown that no lab can run the request; no more are booted then
     private_names: list[Message] = field(default_factory=list, repr=False)  # of lost files and keys
     # With `--pause` on a terminal: offers to retry in the lab of a failure, and returns whether more labs may run.

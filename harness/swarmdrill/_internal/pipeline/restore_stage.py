@@ -11,6 +11,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.phases import Stage
 from swarmdrill._internal.data.databases.interference import require_steps_unaffected_by_writer
 from swarmdrill._internal.execution.network_mounts import require_mounts_supported
+from swarmdrill._internal.execution.placeholders import list_placeholder_digests
 from swarmdrill._internal.execution.roles import wait_for_leader
 from swarmdrill._internal.execution.ssh_access import describe_assumed_logins
 from swarmdrill._internal.execution.steps import show_failures
@@ -188,5 +189,6 @@ def build_restore_baseline(deployment: Deployment, restore_point: RestorePoint, 
         former=old_names,
         lost_workers=lost_workers,
         data=_add_content_probes(deployment, data),
+        placeholders=tuple(list_placeholder_digests(context.spec, context.request.stacks)),
         pinned_subnets=tuple(_list_pinned_subnets(context.request.stacks)),
     )

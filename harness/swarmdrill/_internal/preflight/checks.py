@@ -20,6 +20,11 @@ from swarmdrill._internal.lab.machines.provider import Provider
 from swarmdrill._internal.pipeline.monitoring import probe_counts
 from swarmdrill._internal.pipeline.proof_rule import find_acceptance_errors, warn_of_untested_data
 from swarmdrill._internal.preflight.absent_destinations import find_absent_destinations
+from swarmdrill._internal.preflight.deploy_checks import (
+    find_deploy_errors,
+    find_deploy_warnings,
+    warn_of_replaced_placeholders,
+)
 from swarmdrill._internal.preflight.init_scripts import check_init_scripts
 from swarmdrill._internal.preflight.lost_backups import find_lost_backups
 from swarmdrill._internal.preflight.procedure_checks import (
@@ -45,6 +50,7 @@ from swarmdrill._internal.request.host_names import choose_host_names
 from swarmdrill._internal.request.image_archives import require_loadable
 from swarmdrill._internal.request.secret_sources import remember_secrets
 from swarmdrill._internal.request.stacks import binds, checks, file_servers, host_warnings, placement, redirection
+from swarmdrill._internal.request.stacks.deployed import load_deployed_stacks
 from swarmdrill._internal.request.stacks.helper_images import add_named_images
 from swarmdrill._internal.request.stacks.image_variables import find_image_variable_errors
 from swarmdrill._internal.request.stacks.images import (
@@ -108,6 +114,11 @@ def check_drill(
     with result.collect_problems():
         drill.require_files()
         require_copyable_size(drill.resolve_path(entry) for entry in spec.carry if carried_path(entry) != ".")
+    if spec.deploy:
+        with result.collect_problems():
+            result.problems += find_deploy_errors(drill, settings.engine, use_stand_ins=use_stand_ins)
+            result.warnings += find_deploy_warnings(drill)
+        result.stacks |= load_deployed_stacks(drill)
     for entry in spec.all_stacks:  # skip those with a missing file, which `require_files` has reported
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():
@@ -131,6 +142,7 @@ def check_drill(
         named=drill.image_names,
         archived_architectures={name: each.architecture for name, each in archived.items()},
         prefers_built_in=has_only_built_in_stacks(drill),
+        built=spec.deployment.built_images if spec.deployment else (),
     )
     lab = LabTraits(
         nodes=placement.lab_nodes(settings.managers, settings.workers, interpolated_nodes(spec, result.stacks)),
@@ -211,6 +223,8 @@ def check_drill(
     with result.collect_problems():
         result.substitutions += daemon_json.load_daemon_config(settings).dropped_keys_message
     result.substitutions += _describe_placeholders(drill, result.stacks, environment)
+    if causes_disasters:
+        result.warnings += warn_of_replaced_placeholders(drill, placeholders)
     result.substitutions += redirection.describe_redirects(spec, result.stacks)
     result.warnings += redirection.find_unmatched_variables(drill, result.stacks)
     if drill.needs_isolation and isinstance(provider, IsolatingProvider) and not provider.has_firewall:

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from swarmdrill._internal.explain.scripts import read_code, to_code
 from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY, Carried, carried_path, find_carried_file
+from swarmdrill._internal.request.shell.calls import read_step_code
 from swarmdrill._internal.request.shell.makefiles import MAKEFILE_NAMES
 
 _HERE = "@here@"  # stands for the directory of the script that is being read
@@ -53,7 +54,11 @@ class _Text:
 
 def find_uncarried_files(commands: Iterable[str], carried: Carried, project: Path) -> list[NeededFile]:
     """Return the files that are not carried, although the commands name them, directly or through other files."""
-    pending = [_Text(to_code(command)) for command in commands]
+    pending = []
+    for command in commands:
+        reached = read_step_code(command, (file.path for file in carried.values())).texts  # through a Makefile too
+        pending.append(_Text(to_code(command)))
+        pending += [_Text(f"./{name}") for name in carried if posixpath.basename(name) in reached]
     seen, written = set[str](), set[str]()
     needed = []
     for text in pending:  # it grows meanwhile

@@ -215,7 +215,9 @@ class Reporting:
                 self._print_result(report.nodeid, record)
         if self._worker_id:
             return
-        if not self._allure_generator:  # preload after the first setup, as a lab's boot leaves no processor idle
+        job = job_of(self._config)
+        # Preload after the first setup, because a boot leaves no processor idle.
+        if not self._allure_generator and not (job and job.is_preliminary):
             self._allure_generator = allure_page.preload_generator()
             if self._allure_generator:
                 self._config.add_cleanup(self._allure_generator.close)
@@ -314,6 +316,10 @@ class Reporting:
         stored_run = self._run_file.build_stored_run(self.records)
         results_line = self._run_file.save_final(stored_run)
         self._has_summary = True
+        job = job_of(self._config)
+        if job and job.is_preliminary and not job.errors:
+            self._finish_session_files()
+            return
         html_report = self._build_report()
         text = "" if quiet else f"\n{self._format_summary()}"
         terminalreporter.write(text)
@@ -367,11 +373,16 @@ class Reporting:
             if "call" in phases or not all(report.passed for report in phases.values()):  # or setup did not pass
                 self._record_scenario(self._pending_reports.pop(key))
 
-    def _build_report(self) -> Path | str:
-        """Build the HTML report. Return its path, or the reason why it could not be built."""
+    def _finish_session_files(self) -> Path:
+        """Complete and redact the Allure results and the JUnit file. Return the directory of the former."""
         results = Path(self._config.option.allure_report_dir)
         session.write_session(results, allure_environment(self._settings, self.records))
         redact_session_files(results, self._settings.reports_dir, self._config.option.xmlpath, self._earlier_results)
+        return results
+
+    def _build_report(self) -> Path | str:
+        """Build the HTML report. Return its path, or the reason why it could not be built."""
+        results = self._finish_session_files()
         try:
             html = self._settings.reports_dir / "html"
             return allure_page.generate(results, html, self._settings.report_trends, preloaded=self._allure_generator)

@@ -38,6 +38,7 @@ class Adaptation:
     stand_ins: frozenset[str] = frozenset()  # the services whose image a stub server replaces
     host_images: frozenset[str] = frozenset()  # the images that the nodes get from the host's Docker
     supplied: frozenset[str] = frozenset()  # the services whose image comes from the user instead of a registry
+    silenced: frozenset[str] = frozenset()  # the backup services whose processes the lab will stop
 
 
 class ComposeFile:

@@ -2,7 +2,14 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import Any
+
+
+class PortAnswer(Enum):
+    HTTP = auto()
+    TCP = auto()  # it accepts a connection, but serves no page over plain HTTP
+    SILENT = auto()
 
 
 @dataclass(frozen=True)
@@ -11,7 +18,6 @@ class ObservedDeployment:
 
     stacks: Mapping[str, Mapping[str, Any]] = field(repr=False)  # each as `docker stack config` prints it, by name
     images: Sequence[str] = ()  # those from this host that the steps ran outside the stacks
+    built_images: Sequence[str] = ()  # those that the steps put on the nodes themselves
     missing_paths: Sequence[str] = ()  # the sources of bind mounts that no node had, as entries of `external.binds`
-    http_ports: Sequence[int] = ()
-    tcp_ports: Sequence[int] = ()  # the other published ports that answered
-    silent_ports: Sequence[int] = ()
+    ports: Mapping[int, PortAnswer] = field(default_factory=dict)  # the published TCP ports

@@ -80,6 +80,22 @@ def restores_state(drill: Drill) -> bool:
     return drill.has_backup and any(traits_of(each).state is StateImpact.DESTROYED for each in drill.disaster_names)
 
 
+def choose_rebuild_disaster(drill: Drill) -> DisasterName:
+    """Return the disaster whose restore best suits machines without a swarm."""
+
+    def spared(disaster: DisasterName) -> tuple[bool, ...]:
+        traits = traits_of(disaster)
+        return (
+            traits.loss is not Loss.EVERYTHING,
+            traits.machines is not LostMachines.ALL_MANAGERS,
+            disaster is not Disaster.SWARM_LEFT,
+            traits.state is not StateImpact.DESTROYED,
+            traits.machines is not LostMachines.SOME_MANAGERS,
+        )
+
+    return min(drill.disaster_names, key=spared)
+
+
 def needs_swarm_restored(disaster: DisasterName, managers: int, *, keeps_ids: bool) -> bool:
     """Return whether a restore must bring back the swarm itself after this disaster, given the number of managers."""
     traits = traits_of(disaster)

@@ -58,6 +58,7 @@ class InitOptions(Options):
     from_context: str | None
     compose_file: Sequence[Path]
     stack_name: Sequence[str]
+    deploy: str | None
     backup: str | None
     restore: str | None
     backup_on: str | None
@@ -77,6 +78,8 @@ def add_init_arguments(parser: argparse.ArgumentParser) -> None:
     )
     name_help = message("the name under which you deploy the stack (default: app); repeat it for further stacks")
     add_repeatable(parser, "--stack-name", "NAME", name_help)
+    deploy_help = message("run this script or command line to deploy, instead of reading stack files")
+    add_option(parser, "--deploy", "COMMAND", deploy_help)
     backup_help = message("test this backup script or command line instead of writing one; needs --restore")
     add_option(parser, "--backup", "COMMAND", backup_help)
     add_option(parser, "--restore", "COMMAND", message("the restore script or command line that belongs to --backup"))

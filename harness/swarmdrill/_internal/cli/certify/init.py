@@ -13,10 +13,18 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.flags import InitOptions
-from swarmdrill._internal.cli.certify.init_questions import ask_about_scripts, ask_packages, collect_answers
+from swarmdrill._internal.cli.certify.init_questions import (
+    ask_about_deployment,
+    ask_about_scripts,
+    ask_deploy_command,
+    ask_packages,
+    collect_answers,
+)
 from swarmdrill._internal.cli.engine_match import match_drill_engine
 from swarmdrill._internal.commands.init import from_files, from_swarm, gaps
+from swarmdrill._internal.commands.init.answers import Answers
 from swarmdrill._internal.commands.init.databases import describe_databases
+from swarmdrill._internal.commands.init.deploy_drill import add_deployment, draft_without_stacks
 from swarmdrill._internal.commands.init.discovery import find_stack
 from swarmdrill._internal.commands.init.draft import NO_DATA, Draft, has_blank
 from swarmdrill._internal.commands.init.editor_schema import SCHEMA_FILE, read_schema
@@ -25,6 +33,7 @@ from swarmdrill._internal.commands.init.procedure import (
     DIRECTORY,
     SETTINGS_FILE,
     Procedure,
+    Script,
     read_scripts,
     recommended_procedure,
 )
@@ -52,6 +61,7 @@ _NEXT_STEP = message(
     "Next, run `swarmdrill certify --check`, then `swarmdrill certify`. Without your images, add --registry or "
     "--stand-in."
 )
+_DEPLOY_ADVICE = message("If a script or a tool renders and deploys your stacks, run: swarmdrill init --deploy=COMMAND")
 _BLANK_REQUESTS = {  # in the order of the file
     "backup": message("where the backup runs (--backup-on)"),
     "keep": message("where the backup goes (--destination)"),
@@ -73,15 +83,24 @@ def run(options: InitOptions, settings: Settings) -> None:
         raise UsageProblem(message("Give both --backup and --restore, or neither."))
     if backup is None and (options.backup_on or options.restore_on or options.destination or options.disaster):
         raise UsageProblem(message("--backup-on, --restore-on, --destination and --disaster need --backup."))
-    draft = _build_draft(options)  # the content of the new drill, with notes and problems for the user
-    adapt_to_host(draft, settings)
-    add_shares(draft)
+    draft, deploy = _choose_draft(options)  # the content of the new drill, with notes and problems for the user
+    if not deploy:
+        adapt_to_host(draft, settings)
+        add_shares(draft)
     if backup is not None and restore is not None:
         scripts = Scripts(*read_scripts(backup, restore))
         answers = collect_answers(options, draft, find_only_place(draft, scripts))
         answers = ask_about_scripts(scripts, answers)
         ask_packages(draft)
-        _write_for_scripts(draft_script_drill(draft, scripts, answers), settings)
+        found = draft_script_drill(draft, scripts, answers)
+        if deploy:
+            found = add_deployment(found, deploy, answers, ask_about_deployment(deploy))
+        _write_for_scripts(found, settings)
+    elif deploy:
+        ask_packages(draft)
+        procedure = recommended_procedure(draft.hosts, [], has_data=True, has_server=sources.has_apt())
+        found = add_deployment(ScriptDrill(draft, procedure, ()), deploy, Answers(), ask_about_deployment(deploy))
+        _write_for_scripts(found, settings)
     else:
         ask_packages(draft)
         _write_for_cold_backup(draft, settings)
@@ -91,7 +110,28 @@ def run(options: InitOptions, settings: Settings) -> None:
             "Until Docker accepts the stacks, the draft may lack services. "
             "Fix them, delete the drill files, and run `init` again."
         )
-        output.print_warnings([text])
+        output.print_warnings([text, _DEPLOY_ADVICE])
+
+
+def _choose_draft(options: InitOptions) -> tuple[Draft, Script | None]:
+    """Return a draft from stack files or a swarm, or else one for the user's deploy command, with that command."""
+    environment = process_environment()
+    if options.deploy is not None:
+        if options.compose or options.compose_file or options.stack_name:
+            raise UsageProblem(message("With --deploy, the lab learns the stacks. Name no stack file or stack."))
+        swarm = _build_draft(options) if options.from_context else None
+        return draft_without_stacks(swarm, environment), read_scripts(options.deploy)[0]
+    if options.from_context:
+        return _build_draft(options), None
+    try:
+        draft = _build_draft(options)
+    except UsageProblem as problem:
+        if deploy := ask_deploy_command(problem.message):
+            return draft_without_stacks(None, environment), deploy
+        raise UsageProblem(message("{lines:lines}", lines=[problem.message, _DEPLOY_ADVICE])) from None
+    is_complete = not draft.problems and not draft.sections["external"].get("variables")
+    deploy = None if is_complete else ask_deploy_command(message("The stack files are not complete by themselves."))
+    return (draft_without_stacks(None, environment) if deploy else draft), deploy
 
 
 def _write_for_scripts(found: ScriptDrill, settings: Settings) -> None:
@@ -101,6 +141,7 @@ def _write_for_scripts(found: ScriptDrill, settings: Settings) -> None:
     checks_data = draft.sections["data"].keys() - {"exclude"}
     has_volumes = any(stack.file.data.get("volumes") for stack in draft.stacks.values())
     has_data = has_volumes or draft.sections["data"]
+    needs_seed = has_data or draft.has_own_deployment
     assumptions = [message("  - {gap}", gap=each) for each in found.assumptions]
     lines = [
         *([NO_DATA] if has_data and not checks_data else []),
@@ -108,7 +149,7 @@ def _write_for_scripts(found: ScriptDrill, settings: Settings) -> None:
         *([message("The draft assumes:\n{lines:lines}", lines=assumptions)] if assumptions else []),
         *file_lines,
         *_describe_blanks(found.procedure),
-        _describe_next_step(DRILL_FILE) if has_data else _NEXT_STEP,
+        _describe_next_step(DRILL_FILE) if needs_seed else _NEXT_STEP,
     ]
     print(*map(localized, lines), sep="\n")
     warnings = gaps.warn_of_uncovered_data(drill, draft.stacks, hosts.selected_host(settings), is_recommended=False)
@@ -229,7 +270,9 @@ def _create_missing_files(files: Mapping[str, str]) -> None:
 
 
 def _summarize_draft(drill: Drill, draft: Draft) -> Iterator[Message]:
-    yield message("Wrote {file} for {files:,}.", file=DRILL_FILE, files=draft.stack_files)
+    yield message(
+        "Wrote {file} for {files:,}.", file=DRILL_FILE, files=draft.stack_files or [message("your deploy command")]
+    )
     yield from map(quoted, draft.notes)
     yield from describe_databases(draft.stacks)
     if guesses := list(describe_guessed_roles(drill, draft.stacks)):

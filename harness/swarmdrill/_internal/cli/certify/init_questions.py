@@ -23,6 +23,7 @@ from swarmdrill._internal.commands.init.answers import (
     parse_place,
 )
 from swarmdrill._internal.commands.init.draft import Draft
+from swarmdrill._internal.commands.init.procedure import Script, read_scripts
 from swarmdrill._internal.commands.init.script_drill import DISASTER_CHOICES, PLACE_CHOICES, Scripts
 from swarmdrill._internal.commands.init.script_machines import read_script_code
 from swarmdrill._internal.lab.machines.programs import find_package
@@ -64,6 +65,19 @@ def ask_about_scripts(scripts: Scripts, answers: Answers) -> Answers:
         if not find_package(program) and (package := _ask(question, _parse_package)):
             packages[program] = package
     return replace(answers, backup_operation=backup_operation, restore_operation=restore_operation, packages=packages)
+
+
+def ask_deploy_command(why: Message) -> Script | None:
+    """On a terminal, ask for the command that deploys what `init` cannot read."""
+    if not _is_terminal():
+        return None
+    _show(why)
+    question = message("Which command deploys your stacks, such as `make deploy`? An empty answer goes on without one.")
+    return _ask(question, lambda text: read_scripts(text)[0])
+
+
+def ask_about_deployment(deploy: Script) -> Operation:
+    return _ask_operation("deploy", read_script_code(deploy.with_named_files())) if _is_terminal() else Operation()
 
 
 def _ask_operation(phase: str, code: StepCode) -> Operation:

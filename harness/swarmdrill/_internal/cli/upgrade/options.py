@@ -7,16 +7,18 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import engine_choice
-from swarmdrill._internal.cli.certify.drill_settings import with_network_setting
+from swarmdrill._internal.cli.certify.drill_settings import prepare_stacks, with_network_setting
 from swarmdrill._internal.cli.duration_options import parse_duration
+from swarmdrill._internal.cli.own_deployment import learn_deployment
 from swarmdrill._internal.cli.upgrade.flags import UpgradeOptions
 from swarmdrill._internal.cli.upgrade.preflight import read_daemon_json
 from swarmdrill._internal.cli.upgrade.stack_drill import build_stack_drill, build_swarm_copy_drill
-from swarmdrill._internal.cli.upgrade.user_drill import read_user_drill
+from swarmdrill._internal.cli.upgrade.user_drill import with_load_server
 from swarmdrill._internal.commands.upgrade.move_plan import MemberOrder, Move, Moves, SwarmSize
 from swarmdrill._internal.commands.upgrade.request import Depth, UpgradeRequest
 from swarmdrill._internal.lab.machines.build import releases
-from swarmdrill._internal.request.drill_file import LoadedDrill, UpgradeSection, read_drill
+from swarmdrill._internal.request.disaster_traits import choose_rebuild_disaster
+from swarmdrill._internal.request.drill_file import LoadedDrill, UpgradeDrill, UpgradeSection, read_drill
 
 WORKLOAD_DIRECTORY = locations.INTERNAL_DIRECTORY / "commands" / "upgrade" / "workload"
 
@@ -85,6 +87,7 @@ def load_upgrade_drill(options: UpgradeOptions) -> LoadedDrill:
     drill = _select_drill(options)
     if options.from_backup:  # a real backup is always isolated
         return drill
+    drill = drill.for_disaster(choose_rebuild_disaster(drill.spec))  # a rollback restores the swarm itself
     return with_network_setting(drill, options.given_settings)
 
 
@@ -99,11 +102,21 @@ def _select_drill(options: UpgradeOptions) -> LoadedDrill:
     if excluded and not options.stack:
         raise UsageProblem(message("--exclude-store requires --stack or --from-backup; a drill file has data.exclude"))
     if options.drill:
-        limits = (options.max_outage, options.max_failed)
-        return read_user_drill(options.drill, has_request_limits=any(each is not None for each in limits))
+        drill = read_drill(options.drill, model=UpgradeDrill)
+        return drill if drill.spec.has_unknown_stacks else _with_load(drill, options)
     if not options.stack:
         return read_drill(WORKLOAD_DIRECTORY / "drill.yaml")
     return build_stack_drill(options.stack, options.http_port or (), WORKLOAD_DIRECTORY / "document.yaml", excluded)
+
+
+def learn_upgrade_drill(drill: LoadedDrill, options: UpgradeOptions, settings: Settings) -> LoadedDrill:
+    """Complete a drill with what its `deploy` steps deploy. Raises UsageProblem or LabBroken."""
+    prepare_stacks(drill, settings, publish_as_host=options.publish_as_host)  # refuses what needs no lab to be refused
+    return _with_load(learn_deployment(drill, settings, options, show_names=options.show_names), options)
+
+
+def _with_load(drill: LoadedDrill, options: UpgradeOptions) -> LoadedDrill:
+    return with_load_server(drill, has_request_limits=(options.max_outage, options.max_failed) != (None, None))
 
 
 def _parse_choice[Choice: (MemberOrder, Depth)](choices: type[Choice], option: str, value: str) -> Choice:

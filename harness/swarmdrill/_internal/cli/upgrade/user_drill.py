@@ -2,7 +2,6 @@
 
 import os
 from collections.abc import Iterable, Iterator
-from pathlib import Path
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
@@ -15,15 +14,14 @@ from swarmdrill._internal.preflight.checks import find_unknown_step_nodes
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.disaster_traits import restores_state
-from swarmdrill._internal.request.drill_file import Drill, LoadedDrill, Step, UpgradeDrill, read_drill
+from swarmdrill._internal.request.drill_file import Drill, LoadedDrill, Step
 
 
-def read_user_drill(path: Path, *, has_request_limits: bool) -> LoadedDrill:
-    """Read the drill, and add a web server for the load if it has no http probe. Raises UsageProblem.
+def with_load_server(loaded: LoadedDrill, *, has_request_limits: bool) -> LoadedDrill:
+    """Add a web server for the load if the drill has no http probe.
 
     No server is added if limits are to measure the user's own requests, or if a restore redeploys only their stacks.
     """
-    loaded = read_drill(path, model=UpgradeDrill)
     drill = loaded.spec
     has_request_limits |= drill.upgrade.max_outage is not None or drill.upgrade.max_failed is not None
     is_redeployed = restores_state(drill) and drill.judge.ids == "any"
@@ -101,7 +99,7 @@ def require_usable_steps(declared: DeclaredData, settings: Settings) -> None:
     problems = [*find_unknown_step_nodes(drill, settings)] if has_steps else []
     for key in ("steps", "before", "after", "rollback"):
         for number, step in enumerate(getattr(drill.spec.upgrade, key)):
-            if step.service is not None and len(declared.resolve_services(step.service)) != 1:
+            if step.service and not drill.spec.has_unknown_stacks and len(declared.resolve_services(step.service)) != 1:
                 text = message(
                     "{option} {word}: choose {choices:,}",
                     option="service",

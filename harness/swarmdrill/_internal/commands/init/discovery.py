@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from swarmdrill._internal.base.documents.text_file import read_text
@@ -29,13 +29,10 @@ def find_stack(project: Path) -> list[Path]:
 
     Raises UsageProblem if there is no stack file, or if several are equally likely.
     """
-    parsed = {path.relative_to(project): _read_if_stack(path, project) for path in _yaml_files(project)}
-    files = {path: file for path, file in parsed.items() if file}
+    files = _read_stacks(project)
     if not files:
         raise UsageProblem(message("No stack file was found here. Name one: swarmdrill init FILE"))
-    ranks = {path: _production_rank(path, file) for path, file in files.items()}
-    highest = max(ranks.values())
-    candidates = sorted(path for path in files if ranks[path] == highest)
+    candidates = _select_likeliest(files)
     if len(candidates) > 1:
         listed = [f"  {each}" for each in candidates[:_MAX_LISTED]]
         if len(candidates) > _MAX_LISTED:
@@ -54,6 +51,22 @@ def find_stack(project: Path) -> list[Path]:
         if imageless and base != best and base in files and imageless.issubset(files[base].data["services"]):
             return [project / base, project / best]
     return [project / best]
+
+
+def list_likely_stacks(project: Path) -> list[Path]:
+    """Return the files that are equally likely to be production's stacks. Raises UsageProblem for an invalid one."""
+    return [project / path for path in _select_likeliest(_read_stacks(project))]
+
+
+def _read_stacks(project: Path) -> dict[Path, YamlFile]:
+    parsed = {path.relative_to(project): _read_if_stack(path, project) for path in _yaml_files(project)}
+    return {path: file for path, file in parsed.items() if file}
+
+
+def _select_likeliest(files: Mapping[Path, YamlFile]) -> list[Path]:
+    ranks = {path: _production_rank(path, file) for path, file in files.items()}
+    highest = max(ranks.values(), default=())
+    return sorted(path for path in files if ranks[path] == highest)
 
 
 def _yaml_files(project: Path) -> Iterator[Path]:

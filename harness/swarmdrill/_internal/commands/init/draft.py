@@ -48,6 +48,7 @@ class Draft:
     stacks: Mapping[str, ResolvedStack] = field(default_factory=dict)
     hosts: Sequence[str] = ()  # the swarm's host names, or the lab's if the swarm is unknown
     smallest_lab: dict[str, Any] | None = None  # `lab` with one manager, if the stacks fit and the swarm is unknown
+    has_own_deployment: bool = False  # the user's command deploys the stacks, so the draft knows none
 
     def to_yaml(self, name: str, schema_file: str, procedure: Procedure) -> str:
         """Return the text of the drill called `name`. `schema_file` is the name of its JSON Schema file."""
@@ -88,6 +89,8 @@ class Draft:
     @property
     def stack_files(self) -> list[str]:
         """The stacks' files and their overrides, as drill.yaml names them."""
+        if self.has_own_deployment:
+            return []
         stacks = self.sections.get("stacks") or [{"file": self.sections["stack"]}]
         files = (file for stack in stacks for file in (stack["file"], *stack.get("overrides", ())))
         return list(dict.fromkeys(files))
@@ -95,11 +98,15 @@ class Draft:
     @property
     def has_data(self) -> bool:
         """Whether the stacks keep data on their nodes. A service without tasks can still have some."""
-        return bool(self.sections.get("data")) or any(
-            is_backed_up(section(stack.file.data, "volumes", key))
-            for stack in self.stacks.values()
-            for service in stack.services.values()
-            for key in referenced_keys(service, "volumes")
+        return (
+            self.has_own_deployment
+            or bool(self.sections.get("data"))
+            or any(
+                is_backed_up(section(stack.file.data, "volumes", key))
+                for stack in self.stacks.values()
+                for service in stack.services.values()
+                for key in referenced_keys(service, "volumes")
+            )
         )
 
 

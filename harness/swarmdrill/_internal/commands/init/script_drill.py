@@ -21,8 +21,9 @@ from swarmdrill._internal.commands.init.untested import describe_untested_packag
 from swarmdrill._internal.explain.script_images import find_helper_images
 from swarmdrill._internal.explain.script_swarm import find_swarm_creation
 from swarmdrill._internal.explain.scripts import read_code
-from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY
-from swarmdrill._internal.request.disaster_traits import LostMachines, needs_swarm_restored, traits_of
+from swarmdrill._internal.request import repository
+from swarmdrill._internal.request.carried_files import PROCEDURE_DIRECTORY, carried_path
+from swarmdrill._internal.request.disaster_traits import LostMachines, StateImpact, needs_swarm_restored, traits_of
 from swarmdrill._internal.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.request.shell.makefiles import MAKEFILE_NAMES
 from swarmdrill._internal.request.stacks.images import canonical_image
@@ -88,8 +89,14 @@ class Scripts:
         deployed = [file for file in draft.stack_files if self.redeploys and file in restore.text]
         files = [*backup.files, *restore.files, *backup.data_files, *restore.data_files, *deployed]
         # A Makefile's rules compute the names of their files. Only git can tell which of them the lab may get.
-        carries_project = any(file in MAKEFILE_NAMES for file in files) and shutil.which("git")
-        return list(dict.fromkeys([".", *files] if carries_project else files))
+        has_makefile = any(file in MAKEFILE_NAMES for file in files) and shutil.which("git")
+        if has_makefile or draft.has_own_deployment:  # the lab gets the repository
+            outside = [file for file in dict.fromkeys(files) if carried_path(file) != file]
+            return outside if draft.has_own_deployment else [".", *outside]
+        if repository.is_in_repository(Path()):  # only the user may name an ignored file, and the check says which
+            allowed = {*self.given_files, *repository.list_unignored_files(Path())}
+            files = [file for file in files if file in allowed or carried_path(file) != file]
+        return list(dict.fromkeys(files))
 
 
 def find_only_place(ordinary: Draft, scripts: Scripts) -> str:
@@ -136,7 +143,8 @@ def draft_script_drill(ordinary: Draft, scripts: Scripts, answers: Answers) -> S
         assumptions.append(text)
     helper_images = [*find_helper_images(scripts.backup.text), *find_helper_images(scripts.restore.text)]
     stack_images = {canonical_image(str(service.model.get("image"))) for service in services}
-    keeps_ids = scripts.saves_state or not scripts.redeploys
+    rebuilds = any(traits_of(disaster).state is StateImpact.DESTROYED for disaster in answers.disasters)
+    keeps_ids = scripts.saves_state or not (scripts.redeploys or rebuilds)
     start = _draft_start(scripts.restore, answers, lab.get("managers", DEFAULT_MANAGERS), keeps_ids=keeps_ids)
     if start:
         assumptions.append(message("The restore creates the swarm, so `verify --drill` starts it on bare nodes."))
@@ -182,7 +190,7 @@ def _draft_keep_entry(entry: str, draft: Draft, scripts: Scripts) -> str:
 
 def _find_scripts_env_file(draft: Draft, scripts: Scripts, carry: Sequence[str]) -> EnvFile:
     """Return the file with variables that only the scripts use, unless they read it themselves."""
-    if draft.sections.get("env_file"):
+    if draft.sections.get("env_file") or draft.has_own_deployment:
         return EnvFile()
     used = set(re.findall(r"\$\{?(\w+)", scripts.text))
     env_file = find_env_file(used - set(re.findall(r"\b(\w+)=(?![\"']?\$\{?\1\b)", scripts.text)))

@@ -16,6 +16,7 @@ def describe_unset_variables(draft: Draft) -> Iterator[Message]:
         return
     yield message(
         "The draft may be wrong, because these variables are not set: {names:,}. "
-        "Put values for a test in .env, delete the drill files, and run `init` again.",
+        "Put values for a test in .env, delete the drill files, and run `init` again. If a script sets them, pass it "
+        "as --deploy.",
         names=sorted(names),
     )

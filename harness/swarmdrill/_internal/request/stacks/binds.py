@@ -48,10 +48,12 @@ def bind_entry(path: str, target: str, project: Path) -> str:
     is_in_project = entry.startswith(".")
     if is_in_project and Path(path).exists():
         return f"{entry}/" if Path(path).is_dir() else entry
-    if is_device(path):
-        return entry
-    looks_like_file = all(_TYPICAL_FILE_NAME.fullmatch(Path(each).name) for each in (path, target))
-    return entry if looks_like_file else f"{entry}/"
+    return entry if looks_like_file(path, target) else f"{entry}/"
+
+
+def looks_like_file(path: str, target: str) -> bool:
+    """Guess from its names whether the source of a bind mount is a file or a device, and not a directory."""
+    return is_device(path) or all(_TYPICAL_FILE_NAME.fullmatch(Path(each).name) for each in (path, target))
 
 
 def is_device(path: str) -> bool:

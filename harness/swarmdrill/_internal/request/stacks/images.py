@@ -35,7 +35,7 @@ class Source(Enum):
 
     ARCHIVE = auto()
     STAND_IN = auto()  # a stub server that replaces the real image
-    LAB = auto()  # a registry that the drill itself runs on a lab machine
+    LAB = auto()  # the drill's steps, or a registry that the drill itself runs on a lab machine
     HOST = auto()
     REGISTRY = auto()
     BUILT_IN = auto()  # swarmdrill's own workload image; in its own stacks, it comes before the host's
@@ -52,13 +52,14 @@ class ImageSources:
     named: Collection[str] = ()  # the images that the drill lists by name, which no stub replaces
     archived_architectures: Mapping[str, str] = field(default_factory=dict)
     prefers_built_in: bool = False  # the stack is swarmdrill's own
+    built: Collection[str] = ()  # the canonical names of the images that the deploy steps put on the nodes
 
     def source_of(self, image: str) -> Source:
         if any(name in self.archived_names for name in _possible_names(image)):
             return Source.ARCHIVE
         if self.use_stand_ins and canonical_image(image) not in map(canonical_image, self.named):
             return Source.STAND_IN
-        if is_lab_registry(registry_of(image)):
+        if is_lab_registry(registry_of(image)) or canonical_image(image) in self.built:
             return Source.LAB
         if canonical_image(image) in job_images(self.host):  # supplied by a CI job, so it must not be pulled
             return Source.HOST
@@ -114,7 +115,7 @@ class ImageSources:
 
 def has_only_built_in_stacks(drill: LoadedDrill) -> bool:
     files = (drill.resolve_path(each.file) for each in drill.spec.all_stacks)
-    return all(each.is_relative_to(locations.PACKAGE_DIRECTORY) for each in files)
+    return not drill.spec.deploy and all(each.is_relative_to(locations.PACKAGE_DIRECTORY) for each in files)
 
 
 def _possible_names(image: str) -> tuple[str, ...]:

@@ -214,7 +214,7 @@ def _publish_in_host_mode(service: Model, lab: LabTraits) -> Iterator[Message]:
             port["mode"] = "host"
         yield message("ports are published in host mode").with_kind(None if lab.has_vips else NoteKind.LOAD_BALANCING)
     if any(port.get("published") for port in ingress_ports):
-        nodes = len(placement.eligible_nodes(service, lab.nodes) if lab.labels_known else lab.nodes)
+        nodes = len(placement.eligible_nodes(service, lab.nodes) or (() if lab.labels_known else lab.nodes))
         replicas = deploy.get("replicas", 1)
         if 0 < nodes < replicas:  # a node can bind a host port for only one task
             deploy["replicas"] = nodes

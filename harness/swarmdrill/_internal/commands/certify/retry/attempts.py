@@ -77,6 +77,7 @@ class Attempts:
         saved = self._after_disaster
         if isinstance(saved, Message):
             raise UsageProblem(self.why_no_new_restore)
+        request = replace(request, drill=request.drill.for_disaster(self.disaster))
         inputs = self._read_edited_inputs(request)
         if edits := inputs.list_edits_before_restore(self._inputs):
             text = message("A restore alone would not test your edit of {names:,}. Start again instead.", names=edits)
@@ -102,6 +103,7 @@ class Attempts:
         saved = self._lab
         if isinstance(saved, Message):
             raise UsageProblem(self.why_no_new_start)
+        request = replace(request, drill=request.drill.for_disaster(self.disaster))
         inputs = self._read_edited_inputs(request)
         try:
             has_images = self._reset(saved)

@@ -18,6 +18,7 @@ from swarmdrill._internal.commands.upgrade.watch import SwarmWatch
 from swarmdrill._internal.execution import servers
 from swarmdrill._internal.execution.roles import MachineRoles, current_leader
 from swarmdrill._internal.execution.service_steps import ProcedureRunner
+from swarmdrill._internal.execution.stack_adapter import StackAdapter
 from swarmdrill._internal.execution.steps import CommandExit, StepRun, name_of, title_of
 from swarmdrill._internal.lab.faults.reboot import reboot_machines
 from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
@@ -169,7 +170,8 @@ class Driver:
         variables = {**node_variables, **servers.step_variables(context.spec)}
         if self.installer.unlock_key:
             variables["UNLOCK_KEY"] = self.installer.unlock_key
-        runner = ProcedureRunner(variables, context.declared.resolve_services, context.interval_shortener)
+        adapter = StackAdapter(context.request.drill, context.request.stacks)
+        runner = ProcedureRunner(variables, context.declared.resolve_services, context.interval_shortener, adapter)
         runner.find_leader, runner.allows_reboots = self._find_leader, True
         for step in steps:
             roles = self._assign_roles() if step.on in _TARGETS_BY_LEADER else context.roles

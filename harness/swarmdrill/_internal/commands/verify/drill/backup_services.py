@@ -17,7 +17,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.monitoring.probe_counts import port_of
 from swarmdrill._internal.preflight.real_restore import list_suspected_writers
 from swarmdrill._internal.request.backup_services.recognition import recognise_backup_service
-from swarmdrill._internal.request.backup_services.tool_files import load_tools
+from swarmdrill._internal.request.backup_services.silencing import silence_backup_service
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.declared import DeclaredData
 from swarmdrill._internal.request.stacks.resolved import ResolvedStack, section
@@ -55,14 +55,12 @@ class BackupWriters:
         return cls(frozenset(names | suspected), frozenset(names - application), frozenset(suspected - application))
 
     def adapt(self, stacks: Mapping[str, ComposeFile]) -> None:
-        """Turn off their health checks, for which Swarm would replace a stopped task, and any scheduler's labels."""
-        scheduler_labels = {tool.job_label for tool in load_tools()}
+        """Change the stacks so that Swarm leaves the stoppable services' tasks alone."""
         for stack_name, stack in stacks.items():
             for key, service in (stack.adaptation.model or {}).get("services", {}).items():
                 if f"{stack_name}_{key}" in self.stoppable:
-                    service["healthcheck"] = {"disable": True}
-                    labels = section(service, "deploy", "labels")
-                    labels.update(dict.fromkeys(scheduler_labels.intersection(labels), "false"))
+                    silence_backup_service(service)
+                    stack.adaptation = replace(stack.adaptation, silenced=stack.adaptation.silenced | {key})
 
     def stop(self, cluster: Cluster) -> BackupWriters:
         """Stop the processes of their current tasks. Raises DaemonError or LabBroken."""

@@ -2,14 +2,14 @@
 
 import os
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 from typing import Literal
 
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.request.drill_file import Drill
+from swarmdrill._internal.request.drill_file import Drill, NodeSection
 
 CLIENT = "client"  # the lab machine outside the swarm, which runs the SFTP and S3 servers
 CLOCK_SKEW_SECONDS = 3600  # a file time further in the future than this is taken to be wrong
@@ -32,6 +32,12 @@ class BackupSize:
     files: int = 0
     bytes: int = 0
     newest_mtime: float = 0.0
+
+
+def name_machines(node_names: Sequence[str], declared: Mapping[str, NodeSection]) -> dict[str, str]:
+    """Return the lab's machine for each name that a backup may use: a production host name, or a name in the lab."""
+    names = {node.hostname: name for name, node in declared.items() if node.hostname and name in node_names}
+    return names | {name: name for name in (*node_names, CLIENT)}
 
 
 def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[BackupPart]:

@@ -30,6 +30,7 @@ from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
 from swarmdrill._internal.request.drill_file import Disaster, LoadedDrill
 from swarmdrill._internal.request.image_archives import require_loadable
 from swarmdrill._internal.request.secret_sources import remember_secrets
+from swarmdrill._internal.request.stacks.deployed import load_deployed_stacks
 from swarmdrill._internal.request.stacks.helper_images import add_named_images
 from swarmdrill._internal.request.stacks.images import (
     ImageSources,
@@ -117,6 +118,7 @@ def load_checked_stacks(
     drill.require_files()
     archives = drill.image_archives
     require_loadable(archives)
+    checks.stacks |= load_deployed_stacks(drill)
     for entry in spec.all_stacks:
         with checks.collect_problems():
             checks.stacks[entry.name] = load_stack(drill, entry, environment, settings.engine)
@@ -133,12 +135,19 @@ def load_checked_stacks(
             packages.require_apt()
     checks.raise_if_problems()
     archived = {name for each in archives for name in read_archived_volume_paths(each) or ()}
-    sources = ImageSources(archived, registry.selected_provider(settings).host)
+    built = spec.deployment.built_images if spec.deployment else ()
+    sources = ImageSources(archived, registry.selected_provider(settings).host, built=built)
     for name, stack in checks.stacks.items():
         images = {f"{name}_{key}": str(each.get("image")) for key, each in stack.services.items()}
         # The images of the drill's own registry are part of the backup, so the lab does not supply them.
         supplied = {service: image for service, image in images.items() if not spec.servers.hosts_image(image)}
         stack.adaptation = _plan_images(supplied, sources)
+    if spec.deploy:  # the restore deploys these stacks, and the lab adapts them as it does
+        adapted = check_drill(
+            drill, settings, environment, host_mode_ports=spec.lab.publish_as_host, causes_disasters=False
+        )
+        for name, stack in checks.stacks.items():
+            stack.adaptation = adapted.stacks[name].adaptation
     checks.problems += add_named_images(drill, checks.stacks, sources)
     checks.raise_if_problems()
     return dict(checks.stacks)
@@ -200,8 +209,8 @@ def list_public_names(
     declared = DeclaredData(drill, stacks)
     yield from (CLIENT, "provision", "restore", *identities, *spec.servers.endpoints, *declared.images)
     yield from (text for each in identities.values() for text in (each.hostname, each.address))
-    yield from (title_of(step) for step in (*spec.provision, *spec.prepare, *spec.restore))
-    yield from ("prepare", *stacks, *(disaster.value for disaster in spec.disaster_names))
+    yield from (title_of(step) for step in (*spec.provision, *spec.prepare, *spec.deploy, *spec.restore))
+    yield from ("prepare", "deploy", *stacks, *(disaster.value for disaster in spec.disaster_names))
     yield from (each.name for each in declared.mounts)
     yield from declared.resolve_stores(*spec.data.volumes, *spec.data.binds)
     yield from spec.data.query_names

@@ -52,6 +52,7 @@ from swarmdrill._internal.execution.resource_limits import describe_unenforced_l
 from swarmdrill._internal.execution.roles import MachineRoles
 from swarmdrill._internal.execution.service_steps import ProcedureRunner
 from swarmdrill._internal.execution.ssh_access import describe_assumed_logins
+from swarmdrill._internal.execution.stack_adapter import StackAdapter
 from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.judge.data_model import ON_SHARE
 from swarmdrill._internal.judge.expectation_model import RestoredDatabase
@@ -250,7 +251,8 @@ def _run_restore_steps(
 ) -> Sequence[StepRun]:
     """Run the steps until one fails, which decides the verdict. Add the runner's remarks to `notes`."""
     declared = DeclaredData(request.drill, request.stacks)
-    runner = ProcedureRunner(servers.step_variables(request.drill.spec), declared.resolve_services, shortener)
+    adapter = StackAdapter(request.drill, request.stacks)
+    runner = ProcedureRunner(servers.step_variables(request.drill.spec), declared.resolve_services, shortener, adapter)
     machines_by_name = {each.name: each for each in roles.all_machines}
     runs: list[StepRun] = []
     for step in request.drill.spec.restore:

@@ -1,7 +1,7 @@
 """Decide where the restore of a real backup starts: on bare nodes, or on deployed stacks after a disaster."""
 
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.request.disaster_traits import Loss, needs_swarm_restored, traits_of
+from swarmdrill._internal.request.disaster_traits import Loss, choose_rebuild_disaster, needs_swarm_restored, traits_of
 from swarmdrill._internal.request.drill_file import CustomName, DisasterName, Drill, LoadedDrill
 
 _LOSSES_BY_PREFERENCE = (Loss.DATA, Loss.STATE, Loss.MINOR, Loss.EVERYTHING)
@@ -13,6 +13,12 @@ def starts_bare(drill: LoadedDrill, managers: int) -> bool:
     if spec.verify_starts_on:
         return spec.verify_starts_on == "bare-nodes"
     return _list_lesser_disasters(spec, managers) != spec.disaster_names
+
+
+def with_chosen_restore(drill: LoadedDrill, managers: int) -> LoadedDrill:
+    """Return the drill whose `restore` is that of the disaster which the lab causes. Raises UsageProblem."""
+    is_bare = starts_bare(drill, managers)
+    return drill.for_disaster(choose_rebuild_disaster(drill.spec) if is_bare else choose_disaster(drill, managers))
 
 
 def _list_lesser_disasters(spec: Drill, managers: int) -> list[DisasterName]:

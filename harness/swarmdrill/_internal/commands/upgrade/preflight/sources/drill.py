@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from copy import deepcopy
 from dataclasses import replace
 
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts, constraints
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import with_shared_storage
 from swarmdrill._internal.commands.upgrade.preflight.sources.stack import describe_stack
@@ -16,6 +17,12 @@ from swarmdrill._internal.request.stacks.loading import interpolated_nodes, load
 
 def read_drill_stacks(drill: LoadedDrill, environment: Mapping[str, str]) -> list[SwarmFacts]:
     """Describe the stacks with their overrides and the drill's variables. Raises UsageProblem."""
+    if drill.spec.deploy:
+        text = message(
+            "Only a lab shows what these steps deploy. Rehearse the upgrade with --from, which also runs this check, "
+            "or check the running swarm with --check-context."
+        )
+        raise drill.file.error_at(("deploy",), text)
     stacks = {entry.name: load_stack(drill, entry, environment) for entry in drill.spec.all_stacks}
     return describe_drill_stacks(drill, stacks)
 
