@@ -166,7 +166,7 @@ def _replacement_assumptions(
     in_use = (image for image, services in context.data_tracker.baseline.images.items() if services)
     if images := [each for each in in_use if not context.spec.servers.hosts_image(each)]:
         yield message("assumes that {machines:,} can get these images again: {images:,}", machines=nodes, images=images)
-    files = [message("the repository")] if context.spec.deploy else []
-    if files := [*files, *context.spec.carry]:  # the drill's own files
+    repository = [message("the repository")] if context.spec.deploy else []
+    if files := [*repository, *context.spec.carry]:  # the drill's own files
         note = message("assumes that {machines:,} can get these files again: {files:,}", machines=nodes, files=files)
         yield note.with_kind(NoteKind.ROUTINE)

@@ -59,12 +59,11 @@ def find_answering_ports(context: DrillContext, models: Mapping[str, Model]) -> 
 
 def _list_ports(models: Mapping[str, Model]) -> dict[int, str]:
     """Return the long-running service behind each published TCP port."""
-    services = {}
+    services: dict[int, str] = {}
     for name, model in models.items():
         for key, service in model["services"].items():
-            if str(section(service, "deploy").get("mode")).endswith("-job") or not placement.required_node_count(
-                service
-            ):
+            is_job = str(section(service, "deploy").get("mode")).endswith("-job")
+            if is_job or not placement.required_node_count(service):
                 continue
             ports = [port for port in service.get("ports") or () if port.get("protocol", "tcp") == "tcp"]
             numbers = sorted({int(port.get("published") or 0) for port in ports} - {0, SSH_PORT})

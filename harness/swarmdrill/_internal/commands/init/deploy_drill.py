@@ -38,7 +38,7 @@ def draft_without_stacks(swarm: Draft | None, environment: Mapping[str, str]) ->
         from_files = draft_from_files([[file] for file in list_likely_stacks(Path())], environment)
         lab = from_files.smallest_lab or from_files.sections["lab"]
     nodes = {name: node for name, node in lab.get("nodes", {}).items() if "$" not in str(node)}
-    smallest = {key: value for key, value in (lab | {"nodes": nodes}).items() if value}
+    smallest: dict[str, Any] = {key: value for key, value in (lab | {"nodes": nodes}).items() if value}
     usual = smallest | {"managers": max(smallest.get("managers", DEFAULT_MANAGERS), DEFAULT_MANAGERS)}
     hosts = [*placement.lab_nodes(usual["managers"], usual.get("workers", 0), {})]
     return _draft_lab(usual, hosts, smallest)
