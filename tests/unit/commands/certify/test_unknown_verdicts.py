@@ -103,6 +103,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         carry=(),
         keep=(),
         all_stacks=(),
+        stack_names=(),
     )
     loaded: Any = SimpleNamespace(spec=drill, resolve_path=str)
     return SimpleNamespace(
