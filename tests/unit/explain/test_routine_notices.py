@@ -51,3 +51,9 @@ def test_notices_of_a_lab_that_passed():
     runs = [ran("restore", f"{NOTICE}\n{ERROR}")]
     (errors,) = without_notices_of(collect_step_errors(runs, [LOSS]), passed=collect_step_errors(runs, []))
     assert errors.lines == (ERROR,)  # it may have been harmless only after the other disaster
+
+
+def test_errors_that_the_deployment_printed_too():
+    absent = "Error response from daemon: secret key not found"
+    (errors,) = collect_step_errors([ran("restore", f"{absent}\n{ERROR}")], [LOSS], deploy_errors=[absent])
+    assert errors.lines == (ERROR,)

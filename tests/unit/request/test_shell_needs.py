@@ -39,6 +39,8 @@ def read(tmp_path):
         ("if command -v pigz > /dev/null; then pigz a; else gzip a; fi", []),
         ("command -v restic || exit 1; restic backup", ["restic"]),
         ("tar cJf a.txz .", ["xz"]),
+        ('tar --use-compress-program="pigz -d -p 2" -xf a.tgz', ["pigz"]),
+        ("tar -I lz4 -cf a.lz4 .", ["lz4"]),
         ('. "$(dirname "$0")/lib.sh"; log done; homemade', ["homemade"]),
         (". /etc/elsewhere.sh; log done; restic backup", ["restic"]),
         ("ssh node '. ./lib.sh; log done'", []),
@@ -82,7 +84,14 @@ def test_prompts(read, command, prompts):
 
 @pytest.mark.parametrize(
     ("script", "answer"),
-    [('read a; [ "$a" = y ]', "y"), ('read a; [[ $a != "YES" ]]', "YES"), ('read -p "yes/no" a', "yes")],
+    [
+        ('read a; [ "$a" = y ]', "y"),
+        ('read a; [[ $a != "YES" ]]', "YES"),
+        ('read -p "yes/no" a', "yes"),
+        ("read -r a; case $a in [Yy]*) ;; esac", "y"),
+        ("select file in *.tar; do break; done", "1"),
+        ('read -p "The name of the backup: " name; tar -xf "$name"', "ANSWER"),
+    ],
 )
 def test_the_answer_is_the_one_that_the_script_expects(read, script, answer):
     assert needs.guess_answer(read(script)) == answer

@@ -74,6 +74,7 @@ class StepRunner:
     def __init__(self, variables: Mapping[str, str]) -> None:
         self.runs: list[StepRun] = []
         self.remarks: list[Message] = []
+        self.deploy_errors: set[str] = set()  # what a successful deployment printed; a rebuild may print it again
         self.after_step: Callable[[], None] = lambda: None
         self.find_leader: Callable[[Cluster], str] = current_leader  # for the variable LEADER
         self.allows_reboots = False  # whether a step that reboots its machine counts as a success

@@ -1,6 +1,6 @@
 """Collect and quote the error messages that a drill's steps printed, which explain a failure or qualify a pass."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from swarmdrill._internal.base.messages import Message, message
@@ -17,7 +17,9 @@ _STEP_FAILURES = (Cause.STEP_FAILED, Cause.STEP_TIMED_OUT)
 _ErrorKey = tuple[str, str, Sequence[str]]  # a step's phase, title and error lines
 
 
-def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> tuple[StepErrors, ...]:
+def collect_step_errors(
+    runs: Sequence[StepRun], findings: Sequence[Reason], deploy_errors: Collection[str] = ()
+) -> tuple[StepErrors, ...]:
     """Return the errors in the order in which they were printed. Identical errors of one step are listed once.
 
     Steps that exited with 0 count too, because a script can ignore an error. If there are too many, the failed steps
@@ -26,7 +28,7 @@ def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> 
     """
     runs_by_errors: dict[_ErrorKey, list[StepRun]] = {}
     for run in runs:
-        routine = _list_routine_lines(run, runs, findings)
+        routine = {*_list_routine_lines(run, runs, findings), *deploy_errors}
         if notable := tuple(line for line in run.result.masked_errors if line not in routine):
             runs_by_errors.setdefault((run.phase, run.title, notable), []).append(run)
     affected_machines = {each.machine for each in without_warnings(findings)}

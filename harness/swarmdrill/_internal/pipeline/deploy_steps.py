@@ -54,6 +54,8 @@ def run_deploy_steps(context: DrillContext) -> DeployedStacks:
                 runs = runner.run("deploy", [step], context.roles)
             _require_success(runs, context, adapter)
     context.step_runner.remarks += runner.remarks
+    for run in runner.runs:
+        context.step_runner.deploy_errors.update(run.result.masked_errors)
     services = {name: service for name, service in _read_services(cluster).items() if name not in earlier_services}
     models = _select_remaining(adapter.models, services)
     _require_adapted(models, services)

@@ -109,7 +109,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
     return SimpleNamespace(
         cluster=machine,
         roles=SimpleNamespace(client=client, all_machines=(machine, client)),
-        step_runner=SimpleNamespace(runs=runs, remarks=[]),
+        step_runner=SimpleNamespace(runs=runs, remarks=[], deploy_errors=()),
         spec=drill,
         request=SimpleNamespace(stacks={}, drill=loaded),
         traffic=SimpleNamespace(assumptions=[]),

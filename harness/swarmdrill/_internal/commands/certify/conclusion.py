@@ -185,7 +185,7 @@ def build_outcome(
         lost_machines=sorted(journal.lost_machines),
         empty_stores=tuple(list_empty_stores(checkpoints)),
         load_balancers=tuple(load_balancers),
-        step_errors=collect_step_errors(context.step_runner.runs, findings),
+        step_errors=collect_step_errors(context.step_runner.runs, findings, context.step_runner.deploy_errors),
         substitutions=context.substitutions,
         never_ran=tuple(deployment.services_that_never_ran),
         missing_proof=judgement.missing_proof,

@@ -127,7 +127,7 @@ def draft_script_drill(ordinary: Draft, scripts: Scripts, answers: Answers) -> S
     env_file = _find_scripts_env_file(ordinary, scripts, carry)
     if named_files := [file for file in carry if file not in (".", *scripts.given_files)]:
         assumptions.append(message("The scripts need {files:,}, so the lab gets these files too.", files=named_files))
-    if ordinary.smallest_lab and lab.get("managers") == 1:
+    if ordinary.smallest_lab and lab.get("managers") == 1 and not lab.get("workers"):
         assumptions.append(message("The lab has one manager, so it does not show what happens when tasks run apart."))
     if lab.get("managers", DEFAULT_MANAGERS) == DEFAULT_MANAGERS:
         assumptions.append(message("The lab has three managers. If production has another number, set lab.managers."))

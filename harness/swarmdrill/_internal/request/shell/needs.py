@@ -12,8 +12,10 @@ _LOOKUP = r"(?:command -v|which|type(?: -\w)?|hash) +[\"']?([\w.+-]+)"
 _OPTIONAL_PROGRAM = re.compile(rf"\b(?:if|elif) +(?:\[+ -[xn] \"?\$\()?{_LOOKUP}|(?<!! ){_LOOKUP}[^\n|;]*&&")
 _TAR_COMPRESSORS = {"j": "bzip2", "J": "xz", "--bzip2": "bzip2", "--xz": "xz"}
 DOCKER_PLUGINS = ("buildx", "compose")
+_TAR_PROGRAM = re.compile(r"(?:-I ?|--use-compress-program[= ])(\S+)")
 _TERMINAL = "/dev/tty"
 _REQUIRES_TERMINAL = re.compile(r"-t [01] \]\]? *\|\|[^\n]*\b(exit|die)\b")
+_YES_OR_NO = re.compile(r"(?i)\by(es)?\b|\[yy\]|\bpress\b")
 _PYTHON_PROMPT = re.compile(r"(?m)^[^#\n]*(?<![\w.])(input|getpass\.getpass|getpass)\(")
 _DOCKER_OPTIONS, _CONTAINER_OPTIONS = "Hcl", "acehlmpuvw"
 _DOCKER_OPTION_WITH_VALUE = re.compile(r"--(host|context|config|log-level)")
@@ -39,6 +41,8 @@ def _find_helper(call: Call) -> Call | None:
     if (command := "".join(_docker_arguments(call)[:1])) in DOCKER_PLUGINS:
         return Call((f"docker-{command}",), is_remote=call.is_remote, script=call.script)
     for position, word in enumerate(call.words[1:] if call.program == "tar" else ()):
+        if named := _TAR_PROGRAM.match(" ".join(call.words[position + 1 : position + 3])):
+            return Call((named[1],), is_remote=call.is_remote, script=call.script)
         has_letters = re.fullmatch(r"-?[A-Za-z]+" if position == 0 else r"-[A-Za-z]+", word)
         for option in word if has_letters else [word]:
             if option in _TAR_COMPRESSORS:
@@ -104,12 +108,16 @@ def _prompts(call: Call, code: StepCode) -> bool:
 
 
 def guess_answer(code: StepCode) -> str:
-    """Return the line that probably confirms the code's question."""
+    """Return the line that probably answers the code's question, or a blank if it seems to ask for a name."""
     variables = [call.words[-1] for call in code.calls if call.program == "read" and not call.input]
     for variable in filter(str.isidentifier, variables):
         if compared := re.search(rf"""\$\{{?{variable}\b[,^}}"]* +(?:==?|!=) +["']?([A-Za-z]+)["' ]""", code.text):
             return compared[1]
-    return "yes" if re.search(r"(?i)yes/no|type \W?yes", code.text) else "y"
+    if any(call.program == "select" for call in code.calls):
+        return "1"
+    if re.search(r"(?i)yes/no|type \W?yes", code.text):
+        return "yes"
+    return "ANSWER" if variables and not _YES_OR_NO.search(code.text) else "y"
 
 
 def is_notification(call: Call) -> bool:
