@@ -87,8 +87,18 @@ def test_exclusions_and_own_entries_take_precedence():
 def test_writable_mount_of_the_repository_needs_a_choice(choice):
     stack = {"services": {"proxy": {"image": "nginx", "volumes": [mount("/opt/procedure/acme.json", "/acme.json")]}}}
     stack = merge_deployments(STACK, stack)
-    problems = list_problems(complete(stack, data={choice: ["./acme.json"]} if choice else None))
-    assert ["./acme.json" in problem for problem in problems] == ([] if choice else [True])
+    Path("acme.json").write_text("{}")
+    drill = complete(stack, carry=["acme.json"], data={choice: ["./acme.json"]} if choice else None)
+    assert ["./acme.json" in problem for problem in list_problems(drill)] == ([] if choice else [True])
+
+
+def test_directory_that_the_steps_create_in_the_repository_is_data():
+    stack = {"services": {"web": {"image": "nginx", "volumes": [mount("/opt/procedure/state/web", "/data")]}}}
+    Path("state/web").mkdir(parents=True)
+    Path("state/web/.gitkeep").touch()
+    drill = complete(stack, carry=["state/web/.gitkeep"])
+    assert drill.spec.data.binds == ["/opt/procedure/state/web"]
+    assert list_problems(drill) == []
 
 
 def test_answering_ports_are_probed_unless_the_drill_probes_them():

@@ -17,6 +17,8 @@ from swarmdrill._internal.request.stacks.deployed import load_deployed_stacks
 from swarmdrill._internal.request.stacks.resolved import ResolvedStack
 from swarmdrill._internal.request.stacks.stack_service import list_services
 
+_KEEP_FILES = (".gitkeep", ".keep", ".gitignore")
+
 
 def complete_drill(drill: LoadedDrill, deployment: ObservedDeployment) -> LoadedDrill:
     """Return the drill with the stacks, and with the stores, databases and ports that it does not mention itself."""
@@ -50,10 +52,15 @@ def _list_stores(declared: DeclaredData, stacks: Mapping[str, ResolvedStack]) ->
     running = {service.name for service in list_services(stacks) if not service.is_on_demand}
     stores = []
     for mount in find_uncovered(declared).mounts:
-        is_in_repository = PurePosixPath(mount.node_path).is_relative_to(PROCEDURE_DIRECTORY)
-        if mount.service in running and not mount.unsupported_reason and not is_in_repository:
+        if mount.service in running and not mount.unsupported_reason and not _has_carried_file(mount, declared.drill):
             stores.append(mount)
     return stores
+
+
+def _has_carried_file(mount: Mount, drill: LoadedDrill) -> bool:
+    """Return whether a mount has files of the repository, other than those that only keep a directory in git."""
+    paths = (PurePosixPath(PROCEDURE_DIRECTORY, name) for name in drill.carried)
+    return any(path.is_relative_to(mount.node_path) and path.name not in _KEEP_FILES for path in paths)
 
 
 def _list_databases(declared: DeclaredData, stacks: Mapping[str, ResolvedStack]) -> Iterator[DatabaseEntry]:
