@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmdrill._internal.explain.scripts import read_commands, read_steps, to_code
+from swarmdrill._internal.request.carried_files import list_entries
 from swarmdrill._internal.request.drill_file import Step
 
 
@@ -14,7 +15,7 @@ def carry(tmp_path):
     def write(files):
         for name, content in files.items():
             (tmp_path / name).write_bytes(content)
-        return SimpleNamespace(resolve_path=tmp_path.joinpath, spec=SimpleNamespace(carry=["."]))
+        return SimpleNamespace(resolve_path=tmp_path.joinpath, carried=list_entries(files, tmp_path))
 
     return write
 

@@ -126,7 +126,8 @@ def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
     on_real_service = Probe(http="http://{node}/", contains="x", headers={"Host": "b.test"})
     requested = [https_on_stand_in, exec_in_stand_in, on_real_service]
     # The HTTPS probe becomes a plain request to the same port, and the exec probe is dropped.
-    assert probes.adapt_probes(requested, {"app": stack}) == [Probe(http="http://{node}:443/"), on_real_service]
+    plain = Probe(name="http://{node}:443/", http="http://{node}:443/")
+    assert probes.adapt_probes(requested, {"app": stack}) == [plain, on_real_service]
     assert len(list(probes.list_unchecked_probes(requested, {"app": stack}))) == 2  # the stand-in's two probes
 
 

@@ -105,7 +105,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         all_stacks=(),
         stack_names=(),
     )
-    loaded: Any = SimpleNamespace(spec=drill, resolve_path=str)
+    loaded: Any = SimpleNamespace(spec=drill, resolve_path=str, carried={})
     return SimpleNamespace(
         cluster=machine,
         roles=SimpleNamespace(client=client, all_machines=(machine, client)),

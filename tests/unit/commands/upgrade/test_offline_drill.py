@@ -79,7 +79,7 @@ def test_drill_is_checked_with_its_daemon_json(run):
 def test_suggested_rehearsal_uses_the_drill_of_the_stack(run, source):
     command = suggestions(run(f"upgrade --current=26.1.5 --to=28.5.2 {source}"))[0]
     assert command == "upgrade --from=26.1.5 --to=28.5.2 --drill=drill.yaml"
-    assert ":8099/" in run(f"{command} --plan")
+    assert "(port 8099)" in run(f"{command} --plan")
 
 
 def test_drill_of_another_stack_is_not_suggested(run):
@@ -95,7 +95,7 @@ def test_suggested_rehearsal_has_the_version_and_nodes_of_the_context(run, monke
     serve_swarm(monkeypatch, managers, workers)
     plan = run(f"{suggestions(run('upgrade --to=28.5.2 --check-context=prod'))[0]} --plan")
     assert f"Docker 26.1.5 to 28.5.2 ({size})" in plan
-    assert ":8099/" in plan
+    assert "(port 8099)" in plan
 
 
 def test_context_without_a_drill_is_told_to_write_one(run, monkeypatch):

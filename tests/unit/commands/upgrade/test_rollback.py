@@ -77,7 +77,7 @@ def roll_back_from_backup(monkeypatch: pytest.MonkeyPatch, engine_version: str, 
         traffic=Mock(),
         repeat_traffic=Mock(),
         roles=None,
-        spec=SimpleNamespace(all_stacks=(), judge=SimpleNamespace(accept=())),
+        spec=SimpleNamespace(stack_names=(), judge=SimpleNamespace(accept=())),
         step_runner=SimpleNamespace(runs=[]),
         journal=Journal(backups=[backup], checkpoints=[without_data]),
         requires_same_ids=True,  # the procedure restores the swarm's state, so it must undo the later writes

@@ -318,7 +318,7 @@ def test_option_is_found_through_variables_and_functions(script):
     "service", [{"command": ["sh", "-c", "pg_dump -O -x"]}, {"environment": {"POSTGRES_EXTRA_OPTS": "-Z1 -O -x"}}]
 )
 def test_options_of_a_backup_service_are_named(service):
-    drill = SimpleNamespace(resolve_path=None, spec=SimpleNamespace(carry=[]))
+    drill = SimpleNamespace(resolve_path=None, carried={})
     commands = read_commands(drill, [], [{"services": {"backup": service}}])
     evidence = Evidence(
         [Clue("changed-object", "routine f()", "EXECUTE for PUBLIC")], frozenset({"postgresql"}), commands=commands
