@@ -68,6 +68,7 @@ MAY_SCALE_TIMEOUTS = {
     # A reply timeout that is applied on a node.
     "observe/traffic.py",
     "data/traffic.py",
+    "commands/deployment/ports.py",
     # A grace period inside a wait.
     "pipeline/next_start.py",
     "pipeline/recovery.py",

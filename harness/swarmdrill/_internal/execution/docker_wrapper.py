@@ -16,7 +16,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 _SCRIPT = Path(__file__).with_name("docker-wrapper")
-_REMOVE = "grep -ls execution.docker_wrapper /usr/local/bin/docker /usr/local/sbin/docker | xargs -r rm"
+_REMOVE = "grep -ls execution.docker_wrapper /usr/local/*bin/docker | xargs -r rm"
 # Only root has sbin in its PATH, so that serves only if the user's own client is in bin.
 _INSTALL = f"""{_REMOVE}
 real=$(command -v docker) || exit 0
