@@ -14,6 +14,7 @@ from swarmdrill._internal.request.drill_file import read_drill
 
 PLACES = ["--backup-on=manager1", "--restore-on=manager1", "--disaster=volumes-lost"]
 INIT = ["init", "--backup=backup.sh", "--restore=restore.sh", *PLACES]
+ASKS = 'read -p "Sure? [y/N] " a'
 
 
 @pytest.fixture(autouse=True)
@@ -57,7 +58,7 @@ def check(capsys):
             "provision: [{run: install -D homemade /usr/local/bin/homemade, on: all}]",
             {"provision": [{"run": "install -D homemade /usr/local/bin/homemade", "on": "all"}]},
         ),
-        ({"restore": [{"run": "read a"}]}, r'stdin: "y\n"', {"restore": [{"run": "read a", "stdin": "y\n"}]}),
+        ({"restore": [{"run": ASKS}]}, r'stdin: "y\n"', {"restore": [{"run": ASKS, "stdin": "y\n"}]}),
         (
             {"restore": [{"run": "docker exec -it web ls"}]},
             "tty: true",

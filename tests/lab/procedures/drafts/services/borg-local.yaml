@@ -1,5 +1,5 @@
 location:
-  source_directories: [/mnt/source]
+  source_directories: [/mnt/source/uploads]  # with a database hook, borgmatic enters no other mount
   repositories: [/mnt/repository]
 hooks:
   postgresql_databases:
