@@ -79,3 +79,19 @@ def test_shards_compare_a_script_without_its_password(tmp_path):
         return digest(tmp_path).list_comparable_digests()
 
     assert compare("PGPASSWORD=a\npg_dump") == compare("PGPASSWORD=b\npg_dump") != compare("PGPASSWORD=a\ntrue")
+
+
+@pytest.mark.parametrize("keys", [{"carry": ["."], "stack": "compose.yaml"}, {"deploy": [{"run": "make"}]}])
+def test_the_repository_is_an_input_but_the_reports_and_git_are_not(tmp_path, keys):
+    steps = [{"run": "true"}]
+    (tmp_path / "drill.yaml").write_text(json.dumps({"version": 2, "backup": steps, "restore": steps, **keys}))
+    (tmp_path / "Makefile").write_text("all:\n\techo one\n")
+    (tmp_path / ".gitignore").write_text("/reports/\n/other/\n")
+    (tmp_path / "reports").mkdir()
+    (tmp_path / "reports/transcript.txt").write_text("an earlier run")
+    subprocess.run("git init -q && git add .", shell=True, cwd=tmp_path, check=True)
+    digests = InputDigests(read_drill(tmp_path / "drill.yaml", check_files=False), {}, {})
+    assert {file.name for file in digests.signed_digests} == {".gitignore", "Makefile", "drill.yaml"}
+    (tmp_path / "reports/transcript.txt").write_text("this run")
+    (tmp_path / "Makefile").write_text("all:\n\techo two\n")
+    assert digests.list_changed() == ["Makefile"]

@@ -77,16 +77,13 @@ class InputDigests:
 
 
 def _name_input_files(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> dict[str, Path]:
-    """Return the drill file, the files and images that it names, and those of the stacks, by their relative paths."""
-    paths = [drill.file.path, *map(drill.resolve_path, drill.spec.carry), *drill.image_archives, *drill.private_files()]
+    """Return the drill file, what it carries or names, and the files of the stacks, by their relative paths."""
+    carried = [file.path for file in drill.carried.values() if not file.stays_link]
+    paths = [drill.file.path, *carried, *drill.image_archives, *drill.private_files()]
     for stack in stacks.values():
         paths += stack.referenced_files()
-    files = {}
-    for path in paths:
-        for file in sorted(path.rglob("*")) if path.is_dir() else [path]:
-            if file.is_file():
-                files[os.path.relpath(file.resolve(), drill.directory.resolve())] = file.resolve()
-    return files
+    directory = drill.directory.resolve()
+    return {os.path.relpath(file, directory): file for file in map(Path.resolve, paths) if file.is_file()}
 
 
 def _digest(file: Path) -> str:
