@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 from pathlib import Path
 
+from swarmdrill._internal.data.databases.busy_rows import compare_busy_rows
 from swarmdrill._internal.data.databases.comparison import History
 from swarmdrill._internal.data.databases.object_comparison import compare_objects
 from swarmdrill._internal.data.databases.row_details import compare_samples
@@ -127,8 +128,11 @@ def find_row_changes(history: History, snapshot: Snapshot) -> Changes:
     changes = _of_dropped_indexes(name for name in missing if name.startswith("index "))
     for table in counter.window[0].tables.keys() - find_unread_tables(history, snapshot):
         counts = counter.count(table)
-        if counts.wrong_keys:
-            changes.columns[table] = compare_samples(counter.window, snapshot, table)
+        busy_rows = compare_busy_rows(counter, snapshot, table) if counts.changing else {}
+        if updated_keys := [int(key, 16) for key, columns in busy_rows.items() if columns]:
+            changes.made[table, "updated"].update(updated_keys)
+        if counts.wrong_keys or updated_keys:
+            changes.columns[table] = {**compare_samples(counter.window, snapshot, table), **busy_rows}
         changes.gone[table].update(chain(counts.expired_keys, *counts.vanished_keys.values()))
         for (fault, _), keys in counts.wrong_keys.items():
             changes.made[table, "deleted" if fault == "missing" else "updated"].update(keys)

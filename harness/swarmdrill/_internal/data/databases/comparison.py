@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
+from swarmdrill._internal.data.databases.busy_rows import add_overwritten_rows
 from swarmdrill._internal.data.databases.leftovers import DisasterReadings
 from swarmdrill._internal.data.databases.object_comparison import compare_objects, has_lower_schema_version
 from swarmdrill._internal.data.databases.row_changes import TableHistory
@@ -54,6 +55,8 @@ def compare_contents(history: History, current: Snapshot, *, since_previous_back
     counts = {name: _require_lasting_keys(counter.count(name)) for name in sorted(tables - unread - gone)}
     matching = [sum(each.matching[index] for each in counts.values()) for index in range(len(readings))]
     timeline = history.timeline.with_arrival(matching)
+    for name, table_counts in counts.items():
+        add_overwritten_rows(counter, name, table_counts, timeline)
     differing = (TableHistory(name, each, counter, timeline) for name, each in counts.items() if each.faults)
     has_newest, has_seeded = (
         any(each.newest for each in counts.values()),

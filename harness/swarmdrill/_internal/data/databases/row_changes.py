@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from swarmdrill._internal.data.databases.row_counts import RowCounter, RowCounts
-from swarmdrill._internal.data.databases.row_details import compare_samples
+from swarmdrill._internal.data.databases.row_details import compare_samples, list_updated_columns
 from swarmdrill._internal.data.databases.snapshots import Snapshot
 from swarmdrill._internal.data.own_writes import count_own_writes
 from swarmdrill._internal.data.restore_timeline import Timeline
@@ -68,15 +68,13 @@ class TableHistory:
     def later_columns(self) -> ColumnsByRow:
         """The columns of the sampled rows that have changed since the handover."""
         handed_over, current = self.snapshots.readings[self.timeline.handover], self.snapshots.readings[-1]
-        return compare_samples([*self.snapshots.window, handed_over], current, self.name)
+        return {**compare_samples([*self.snapshots.window, handed_over], current, self.name), **self.counts.overwritten}
 
     def _is_routine(self, fault: RowFault, indexes: Collection[int]) -> bool:
         """Return `RowChange.is_routine`. That needs the columns of every updated row, so each must be in the sample."""
         if fault not in _UPDATES or not self.timeline.follow_restore_work(indexes):
             return False
-        measured = set[str]()
-        for before, after in self.snapshots.undisturbed:
-            measured.update(*compare_samples([before], after, self.name).values())
+        measured = list_updated_columns(self.snapshots.undisturbed, self.name)
         updated_rows = [columns for columns in self.later_columns.values() if columns]
         later_keys = self.list_later_keys()
         are_all_sampled = len(updated_rows) >= sum(len(later_keys.get(update, ())) for update in _UPDATES)

@@ -33,6 +33,7 @@ class RowCounts:
     changing: int = 0
     # Of those, the ones that existed throughout the backup and are gone, by interval; None if they never came back.
     vanished_keys: dict[int | None, MutableSequence[int]] = field(default_factory=lambda: defaultdict(_no_keys))
+    overwritten: dict[str, frozenset[str]] = field(default_factory=dict)  # the wrong columns of `busy_rows`
     seeded: int = 0  # the compared rows that a new deployment lacks
     seeded_back: int = 0  # of those, the ones that some reading had
     seeded_left: int = 0  # and the ones that the last reading has

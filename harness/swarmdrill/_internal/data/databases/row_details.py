@@ -1,7 +1,7 @@
 """Say more about a table whose rows differ: in which columns, under which patterns, or in their lifetimes."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 
 from swarmdrill._internal.agent.protocol import SAMPLE_DIGITS, Table
@@ -34,13 +34,22 @@ def compare_samples(window: Sequence[Snapshot], now: Snapshot, table: str) -> Co
     originals, current = [each.tables[table] for each in window], now.tables[table]
     changed = {}
     for key in set(current.samples).intersection(*(each.samples for each in originals)):
-        before, *others = (_sampled_values(each, key) for each in originals)
+        before, *others = (read_sample(each, key) for each in originals)
         if all(each == before for each in others):
-            changed[key] = frozenset(column for column, _ in before ^ _sampled_values(current, key))
+            changed[key] = frozenset(column for column, _ in before ^ read_sample(current, key))
     return changed
 
 
-def _sampled_values(table: Table, key: str) -> set[tuple[str, str]]:
+def list_updated_columns(periods: Iterable[tuple[Snapshot, Snapshot]], table: str) -> set[str]:
+    """Return the columns that changed in any sampled row, between the two snapshots of any period."""
+    updated = set[str]()
+    for before, after in periods:
+        updated.update(*compare_samples([before], after, table).values())
+    return updated
+
+
+def read_sample(table: Table, key: str) -> set[tuple[str, str]]:
+    """Return a row's columns, each with a short hash of its value."""
     sample = table.samples[key]
     values = (sample[start : start + SAMPLE_DIGITS] for start in range(0, len(sample), SAMPLE_DIGITS))
     return {(column, value) for column, value in zip(table.columns, values, strict=True) if value.strip()}
