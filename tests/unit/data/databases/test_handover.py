@@ -243,6 +243,32 @@ def test_only_routine_updates_need_no_control(snapshot, periods, updates, is_sam
     assert bool(part_of(compare_contents(history, accounts(updates))).unexplained) is needs_control
 
 
+@pytest.mark.parametrize(
+    ("period", "readings", "in_control", "result"),
+    [
+        pytest.param(BOTH, ["s-", "st"], "S-", {"LOST": 1}, id="a later step resets the token"),
+        pytest.param(BOTH, ["s-", "st"], "ST", {}, id="the application writes it as it starts"),
+        pytest.param(BOTH, ["s-", "S-"], "S-", {}, id="only the busy column changes"),
+        pytest.param(BOTH, ["st", "st"], "S-", {}, id="the backup may have caught another value"),
+        pytest.param(APPLICATION, ["s-", "st"], "S-", {}, id="no step was left"),
+    ],
+)
+def test_a_busy_row_keeps_its_other_columns(snapshot, period, readings, in_control, result):
+    def accounts(first):
+        """The first row has a character for `seen` and one for `token`."""
+        rows = list(enumerate([first, *["--"] * 49]))
+        taken = snapshot(rows)
+        table = taken.tables["table t"]
+        table.columns, table.samples = ["seen", "token"], {f"{key:016x}": a * 4 + b * 4 for key, (a, b) in rows}
+        return taken
+
+    handed_over, final = map(accounts, readings)
+    timeline = Timeline.of([RESTORE, period], [0, 1], WEB, "erased")
+    history, run = History(None, (), (accounts("1-"), accounts("2-")), (handed_over,), timeline), ControlRun()
+    run.add(PART, find_row_changes(history, accounts(in_control)))
+    assert judge_by_rows(compare_contents(history, final), run) == result
+
+
 def test_hashes_of_keys_are_not_saved(restore):
     contents = restore((RESTORE, orders()), (APPLICATION, orders(1)))
     (key,) = contents.tables[0].later_keys["missing"]
