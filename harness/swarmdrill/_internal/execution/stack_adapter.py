@@ -32,10 +32,10 @@ from swarmdrill._internal.request.stacks.substitutes import LabTraits, adapt, re
 class StackAdapter:
     """Serves the steps of a drill with `deploy`. The `known` stacks are none in the lab that first runs those steps."""
 
-    def __init__(self, drill: LoadedDrill, known: Mapping[str, ComposeFile]) -> None:
+    def __init__(self, drill: LoadedDrill, known: Mapping[str, ComposeFile], environment: Mapping[str, str]) -> None:
         self.models: dict[str, Model] = {}  # what the steps have deployed, without the lab's changes
         self.missing_paths: list[str] = []  # as entries of `external.binds`
-        self.images = ImageSupply(drill, known)
+        self.images = ImageSupply(drill, known, environment)
         self._drill, self._known = drill, known
 
     def adapting(self, roles: MachineRoles, only: Sequence[Machine] | None = None) -> AbstractContextManager[None]:

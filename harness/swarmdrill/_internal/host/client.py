@@ -41,7 +41,7 @@ def client_path() -> str:
 
 
 def probe_client(program: str) -> DockerClient:
-    return DockerClient(program, tools.extract_version(tools.command_output([program, "--version"])) or "")
+    return DockerClient(program, tools.read_version(program))
 
 
 def find_clients() -> list[DockerClient]:

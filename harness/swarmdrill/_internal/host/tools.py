@@ -99,3 +99,8 @@ def command_output(command: Sequence[str]) -> str:
 
 def _run(command: Sequence[str]) -> ProgramResult:
     return programs.run(command, timeout=_COMMAND_TIMEOUT_SECONDS, merged=True)
+
+
+def read_version(program: str) -> str:
+    """Return the version that a program prints; empty if it does not run."""
+    return extract_version(command_output([program, "--version"])) or ""

@@ -98,7 +98,8 @@ def _explain_loss(part: RestoredPart, parts: Sequence[RestoredPart]) -> Message 
             message("replaced files: {number}", number=sum(each.count for each in filter(kind_of_change, part.files)))
         ]
         return message(
-            "{name} came back, but a later step or the application replaced it, as a new installation does: {changes:;}",
+            "{name} came back, but a later step or the application replaced it, as a new installation does: "
+            "{changes:;}",
             name=part.name,
             changes=abridge(describe_rows(part.contents, Fate.CHANGED_LATER) if part.contents else files),
         )

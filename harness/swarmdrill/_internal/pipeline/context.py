@@ -138,7 +138,7 @@ class DrillContext:
         shortener = IntervalShortener(
             on_shortened=lambda name: all_ignored_fields.extend(shortened_fields(name)), follows_deployment=True
         )
-        adapter = StackAdapter(request.drill, stacks)
+        adapter = StackAdapter(request.drill, stacks, request.environment)
         step_runner = ProcedureRunner(servers.step_variables(drill), declared.resolve_services, shortener, adapter)
         roles = CurrentRoles(MachineRoles.from_cluster(cluster, client))
         procedure = create_procedure(drill, request.python_procedure, step_runner)

@@ -38,7 +38,7 @@ class DeployedStacks:
 def run_deploy_steps(context: DrillContext) -> DeployedStacks:
     """Run the steps, whose output only the private log gets. Raises UsageProblem or LabBroken."""
     request, cluster = context.request, context.cluster
-    adapter = StackAdapter(request.drill, request.stacks)
+    adapter = StackAdapter(request.drill, request.stacks, request.environment)
     if not context.spec.deploy:
         return DeployedStacks({}, adapter)
     if context.spec.has_unknown_stacks:  # otherwise `provision` has loaded them with the stacks' images

@@ -54,7 +54,7 @@ def find_missing_files(drill: LoadedDrill, steps_by_key: Mapping[KeyPath, Sequen
                 script=needed.named_by,
                 file=needed.entry,
             )
-        located = drill.file.error_at(("carry",) if spec.carry else ("backup",), text)
+        located = drill.file.error_at(("carry" if spec.carry else "deploy" if spec.deploy else "backup",), text)
         yield Flaw(located.message, is_certain=needed.entry == certain)
 
 

@@ -16,7 +16,9 @@ _SHELL = r"\b(?:ba|da|a|k|z)?sh\b"
 
 def find_script_warnings(drill: LoadedDrill, commands: str) -> Iterator[Message]:
     """Warn of a byte order mark, CRLF, or no execute permission. `commands` has the code of all steps."""
-    for file in list_carried_files(drill):
+    files = [*list_carried_files(drill)]
+    executable_names = {file.name for file in files if file.stat().st_mode & 0o111}  # a step may mean that namesake
+    for file in files:
         content = read_script_bytes(file)
         first_line = decode(content, errors="replace").partition("\n")[0]
         has_shebang = first_line.startswith("#!")
@@ -33,7 +35,7 @@ def find_script_warnings(drill: LoadedDrill, commands: str) -> Iterator[Message]
             yield message("{file} has CRLF line endings, which break scripts on Linux. Convert them to LF.", file=file)
         # Match the script's path in command position (`./backup.sh`), not as an argument (`sh ./backup.sh`).
         as_command = rf"{_COMMAND_START}[\w./-]*/{re.escape(file.name)}(?![\w.])"
-        if not file.stat().st_mode & 0o111 and re.search(as_command, commands):
+        if file.name not in executable_names and re.search(as_command, commands):
             yield message("{file} is not executable, but a step runs it. Run `chmod +x` on it.", file=file)
 
 

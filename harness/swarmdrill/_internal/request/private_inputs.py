@@ -1,6 +1,5 @@
 """Find the input files whose digests no result may have, because a password can be guessed from a file's digest."""
 
-import os
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
@@ -13,6 +12,7 @@ from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.secret_values import MARKER, PASSWORD_IN_URL, looks_secret
 from swarmdrill._internal.request.compose_file import ComposeFile
 from swarmdrill._internal.request.drill_file import LoadedDrill
+from swarmdrill._internal.request.repository import GIT
 from swarmdrill._internal.request.secret_sources import ENV_FILE_NAME, LOCATION
 
 # `NAME=value`, `${NAME:-value}`, or `name: value`. A value that is computed, or is a list or mapping, does not match.
@@ -92,13 +92,10 @@ def _select_ignored(files: Collection[Path]) -> set[Path]:
 
 
 def _ask_git(repository: Path, files: Collection[Path]) -> Iterable[Path]:
-    # Root may run this in another user's repository, so that repository must not make git start a program.
-    git = ["git", "-c", "safe.directory=*", "-c", "core.fsmonitor=false", "--literal-pathspecs"]
-    # A hook's variables would select another repository.
-    environment = {name: value for name, value in os.environ.items() if not re.match("GIT_(DIR|WORK|INDEX)", name)}
-    command = [*git, "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *map(str, files)]
+    options = ("-z", "--cached", "--others", "--exclude-standard")
+    command = [*GIT, "--literal-pathspecs", "ls-files", *options, "--", *map(str, files)]
     try:
-        result = programs.run(command, timeout=programs.CALL_TIMEOUT_SECONDS, environment=environment, cwd=repository)
+        result = programs.run(command, timeout=programs.CALL_TIMEOUT_SECONDS, cwd=repository)
     except OSError:
         return files
     visible = {repository / name for name in result.stdout.split("\0")} if result.ok else set()

@@ -11,7 +11,9 @@ from swarmdrill._internal.base.messages import message
 
 # In a container or under sudo, the checkout belongs to another user. Git then refuses it, because its configuration
 # could name a program to run; for these commands, only core.fsmonitor can.
-_GIT = ("git", "-c", "safe.directory=*", "-c", "core.fsmonitor=")
+_OPTIONS = ("-c", "safe.directory=*", "-c", "core.fsmonitor=")
+# A hook's variables would select another repository.
+GIT = ("env", "-u", "GIT_DIR", "-u", "GIT_WORK_TREE", "-u", "GIT_INDEX_FILE", "git", *_OPTIONS)
 _NOT_IGNORED = 1  # outside a work tree, check-ignore exits 128
 
 
@@ -48,4 +50,4 @@ def _list_files(project: Path, *arguments: str) -> list[str]:
 def _run_git(project: Path, *arguments: str) -> programs.ProgramResult:
     if not shutil.which("git"):
         raise UsageProblem(message("Install git, which tells which of the project's files the lab may get."))
-    return programs.run([*_GIT, *arguments], timeout=programs.CALL_TIMEOUT_SECONDS, cwd=project)
+    return programs.run([*GIT, *arguments], timeout=programs.CALL_TIMEOUT_SECONDS, cwd=project)

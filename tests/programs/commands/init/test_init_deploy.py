@@ -75,3 +75,14 @@ def test_without_a_stack_file_it_asks_on_a_terminal_and_otherwise_names_the_opti
 def test_a_stack_file_beside_the_command_is_refused():
     assert main([*INIT, "--deploy=make deploy", "stack.yml.in"]) == ExitStatus.BAD_REQUEST
     assert not Path("drill.yaml").exists()
+
+
+@pytest.mark.parametrize("mode", [0o755, 0o644])
+def test_the_check_takes_no_namesake_for_the_script_that_a_step_runs(capsys, mode):
+    Path("old").mkdir()
+    Path("old/deploy.sh").write_text("#!/bin/sh\n")
+    Path("scripts/deploy.sh").chmod(mode)
+    subprocess.run(["git", "add", "old"], check=True)
+    draft("--deploy=cd scripts && ./deploy.sh", "--disaster=volumes-lost")
+    assert main(["certify", "--check"]) == ExitStatus.GOOD
+    assert ("chmod +x" in capsys.readouterr().err) is (mode == 0o644)

@@ -7,7 +7,6 @@ from functools import partial
 
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.execution import servers
 from swarmdrill._internal.execution.images.exports import export_image, list_host_images
 from swarmdrill._internal.execution.images.loading import LOAD_PURPOSE, ImageArchive, load_archive
@@ -28,11 +27,11 @@ class ImageSupply:
     So an image that a disaster or a step has removed stays removed.
     """
 
-    def __init__(self, drill: LoadedDrill, known: Mapping[str, ComposeFile]) -> None:
+    def __init__(self, drill: LoadedDrill, known: Mapping[str, ComposeFile], environment: Mapping[str, str]) -> None:
         deployment = drill.spec.deployment
         self.mentioned: list[str] = []  # those that were supplied for a command outside the stacks
         self.built = set(deployment.built_images if deployment else ())  # those that the steps bring themselves
-        self._drill = drill
+        self._drill, self._environment = drill, environment
         self._supplied = set(list_host_images(known))
         self._sources: ImageSources | None = None
 
@@ -73,7 +72,7 @@ class ImageSupply:
         sources = self.list_sources(cluster.lab)
         new = sorted(set(names) - self._supplied)
         absent = [name for name in new if not sources.is_on_host(name)]
-        for image, why in images.pull(absent, sources.host, spec.logins, process_environment()).items():
+        for image, why in images.pull(absent, sources.host, spec.logins, self._environment).items():
             raise UsageProblem(message("This host cannot pull {image}: {why}", image=image, why=why))
         lab_registry = servers.registry_of(spec, roles.client)
         for name in new:

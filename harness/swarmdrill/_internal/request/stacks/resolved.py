@@ -18,8 +18,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.redaction import mask_output
 from swarmdrill._internal.base.settings import OPTIONS
-from swarmdrill._internal.host.client import probe_client
-from swarmdrill._internal.host.tools import parse_version
+from swarmdrill._internal.host.tools import parse_version, read_version
 from swarmdrill._internal.lab.machines import hosts
 from swarmdrill._internal.lab.machines.build import releases
 from swarmdrill._internal.lab.machines.build.engine_client import find_engine_client
@@ -167,7 +166,7 @@ def _find_newer_client(program: str, engine: str) -> tuple[str | None, list[Mess
         release = releases.find_release(releases.resolve_version(engine))
     except UsageProblem:  # the lab's settings report an unknown engine
         return None, []
-    host_version, lab_version = probe_client(program).version, parse_version(release.version)
+    host_version, lab_version = read_version(program), parse_version(release.version)
     if not host_version or lab_version < _FIRST_WITH_STACK_CONFIG or lab_version[:2] <= parse_version(host_version)[:2]:
         return None, []
     if newer_program := find_engine_client(release):

@@ -170,7 +170,7 @@ class Driver:
         variables = {**node_variables, **servers.step_variables(context.spec)}
         if self.installer.unlock_key:
             variables["UNLOCK_KEY"] = self.installer.unlock_key
-        adapter = StackAdapter(context.request.drill, context.request.stacks)
+        adapter = StackAdapter(context.request.drill, context.request.stacks, context.request.environment)
         runner = ProcedureRunner(variables, context.declared.resolve_services, context.interval_shortener, adapter)
         runner.find_leader, runner.allows_reboots = self._find_leader, True
         for step in steps:

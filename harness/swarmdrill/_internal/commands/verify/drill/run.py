@@ -251,7 +251,7 @@ def _run_restore_steps(
 ) -> Sequence[StepRun]:
     """Run the steps until one fails, which decides the verdict. Add the runner's remarks to `notes`."""
     declared = DeclaredData(request.drill, request.stacks)
-    adapter = StackAdapter(request.drill, request.stacks)
+    adapter = StackAdapter(request.drill, request.stacks, request.environment)
     runner = ProcedureRunner(servers.step_variables(request.drill.spec), declared.resolve_services, shortener, adapter)
     machines_by_name = {each.name: each for each in roles.all_machines}
     runs: list[StepRun] = []

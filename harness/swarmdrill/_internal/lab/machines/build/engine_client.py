@@ -4,7 +4,7 @@ import hashlib
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
-from swarmdrill._internal.host import client
+from swarmdrill._internal.host.tools import read_version
 from swarmdrill._internal.lab.machines.build import packages, releases, sandbox
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 
@@ -14,10 +14,10 @@ _CLIENT_PACKAGES = ("docker-cli", "docker-ce-cli")
 def find_engine_client(release: EngineRelease) -> str | None:
     """Return the path of the release's client, downloading it once; None if it is unavailable or does not run here."""
     try:
-        path = (release.programs or _unpack_client(release)) / client.PROGRAM
+        path = (release.programs or _unpack_client(release)) / "docker"
     except LabBroken, UsageProblem, OSError:
         return None
-    return str(path) if client.probe_client(str(path)).version else None
+    return str(path) if read_version(str(path)) else None
 
 
 def _unpack_client(release: EngineRelease) -> Path:
