@@ -344,7 +344,7 @@ def test_outage_over_the_limit_is_a_no_go(upgrade, limit):
     ("restore", "reason"),
     [
         ([DO_NOTHING], "the restore had no effect"),
-        ([*RESTORE, FAIL], "cat /missing"),
+        ([*RESTORE, FAIL], "cat: /missing: No such file"),
         ([*RESTORE, DO_NOTHING | {"order": "rolling"}, {"run": "docker service rm app_web"}], "app_web is lost"),
     ],
 )
