@@ -28,8 +28,8 @@ PASS, UNPROVEN, LOSS = ["restores"], ["unknown", "data-not-proven"], "restores-w
         pytest.param(["users"], -1, CHANGED, [LOSS, "data-missing"], id="only the queried file"),
         pytest.param(["users"], -1, CHANGED | ONLY_QUERIES, PASS, id="only the queries count"),
         pytest.param(["users"], -1, ONLY_QUERIES, UNPROVEN, id="only a query of unknown age"),
-        pytest.param(["users", "photo"], -1, CHANGED, PASS, id="no marker, but a change"),
-        pytest.param(["users", "photo"], -1, {}, UNPROVEN, id="neither"),
+        pytest.param(["users", "photo"], -1, CHANGED, [*PASS, "hidden-files-skipped"], id="no marker, but a change"),
+        pytest.param(["users", "photo"], -1, {}, [*UNPROVEN, "hidden-files-skipped"], id="neither"),
     ],
 )
 def test_a_query_proves_only_what_it_reads(fake_time, tmp_path, names, backup_index, data, result):
