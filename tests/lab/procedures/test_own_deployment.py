@@ -99,7 +99,7 @@ def test_upgrade_is_a_go(repository):
 @pytest.mark.nightly
 def test_fault_drill_passes(repository):
     repository.update_drill(disasters=["volumes-lost"])
-    repository.certify("--fault=disk-full")
+    repository.certify("--fault=destination-full")
 
 
 @pytest.mark.nightly
