@@ -81,8 +81,9 @@ def test_cancelled_restore_is_not_excused_by_a_blocked_ping(product: Product) ->
 
 def test_blocked_download_of_a_real_backup(product: Product) -> None:
     copy = product.tmp_path / "copy"
-    copy.mkdir()
-    subprocess.run(["tar", "-cf", copy / "uploads.tar", "-C", product.tmp_path, "--no-recursion", "."], check=True)
+    archive = copy / "manager1" / "uploads.tar"
+    archive.parent.mkdir(parents=True)
+    subprocess.run(["tar", "-cf", archive, "-C", product.tmp_path, "--no-recursion", "."], check=True)
     restore = [{"run": f"scp ops@vault.lab.test:/srv/copies/ /root && {LOAD}"}]
     assert SERVER in run(product, "verify", str(copy), "--max-age=any", "--drill=", exit_code=2, restore=restore)
 
