@@ -1,6 +1,7 @@
 """The wrapper hands each deployment to the host, and passes everything else to the real client unchanged."""
 
 import json
+import shlex
 import subprocess
 import sys
 import time
@@ -11,7 +12,7 @@ import pytest
 from swarmdrill._internal.execution import docker_wrapper
 
 # It logs its arguments, and the text of each Compose file.
-CLIENT = f"""#!{sys.executable}
+CLIENT = """
 import json, sys
 files = [word.partition("=")[2] for word in sys.argv if word.startswith("--compose-file=")]
 texts = [sys.stdin.read() if file == "-" else open(file).read() for file in files]
@@ -28,7 +29,8 @@ def installed(tmp_path, monkeypatch):
     Path("b.yml").write_text("b")
     script = Path(docker_wrapper.__file__).with_name("docker-wrapper").read_text()
     script = script.replace("@REAL@", "./client").replace("@SUPPLIES_IMAGES@", "yes").replace("/dev/shm", str(tmp_path))
-    for name, text in (("client", CLIENT), ("docker", script)):
+    client = f'#!/bin/sh\nexec {shlex.join([sys.executable, "-c", CLIENT])} "$@"\n'  # a #! line can have no space
+    for name, text in (("client", client), ("docker", script)):
         Path(name).write_text(text)
         Path(name).chmod(0o755)
 
