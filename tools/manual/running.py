@@ -9,6 +9,7 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from manual.examples import ROOT, Example
+from swarmdrill._internal.base import locations
 
 
 class UnexpectedStatus(Exception):
@@ -58,4 +59,5 @@ def record(example: Example) -> None:
 
 
 def _without_local_paths(text: str, directory: Path) -> str:
+    text = text.replace(f"{locations.state_directory()}/", f"{locations.STATE_DIRECTORY_NAME}/")
     return text.replace(f"{directory}/", "").replace(f"{ROOT}/", "")

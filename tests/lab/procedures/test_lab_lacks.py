@@ -1,4 +1,4 @@
-"""What the lab lacks is exit 2 with the line to add. What the procedure lacks stays exit 1.
+"""A missing program or server of the lab gives exit 2, with the line to add. A procedure's own fault gives exit 1.
 
 The names below .test exist nowhere, and their lookups end at the lab's own firewall.
 """

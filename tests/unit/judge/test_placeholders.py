@@ -1,5 +1,7 @@
 """A placeholder that a rebuild replaces is not proven, and any other changed value is still lost."""
 
+from dataclasses import replace
+
 import pytest
 
 from swarmdrill._internal.judge.checks import check_objects, check_secrets
@@ -46,3 +48,10 @@ def test_restored_placeholders_are_proven():
 
 def test_mixed_up_placeholders_fail():
     assert judge(MADE_UP.values(), secret=MADE_UP["config"]) == (["objects-changed"], [])
+
+
+@pytest.mark.parametrize(("before", "after"), [((), ("real",)), ((MADE_UP["secret"],), ())])
+def test_secret_without_a_digest_is_no_replaced_placeholder(before, after):
+    seen, now = (replace(observe(**MADE_UP), contents={"secret/key": digests}) for digests in (before, after))
+    baseline = Baseline(seen, same_ids=False, placeholders=tuple(MADE_UP.values()))
+    assert list(find_replaced_placeholders(baseline, now)) == []

@@ -1,4 +1,4 @@
-"""What a step seems to need from its machine, read from its command and its scripts."""
+"""A step's command and scripts show which programs, terminal and answers it needs."""
 
 import pytest
 from hypothesis import given, strategies as st

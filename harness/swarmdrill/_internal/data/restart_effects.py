@@ -26,7 +26,7 @@ class RestartEffects:
 
 @dataclass
 class _Seen:
-    """What the earlier or the new tasks of one service have seen of a copy."""
+    """The paths of a copy that one service's earlier or new tasks have read or listed."""
 
     paths: set[str] = field(default_factory=set)  # those that they read or started with, and the directories above
     listings: set[str] = field(default_factory=set)
@@ -45,7 +45,7 @@ class _Seen:
 
 @dataclass(frozen=True)
 class TaskReads:
-    """What the tasks of one copy read. For the earlier tasks, that is since the files arrived."""
+    """The reads of one copy's tasks. Those of the earlier tasks count from the arrival of the files."""
 
     services: Sequence[tuple[_Seen, _Seen]]  # each one's earlier and new tasks
 

@@ -59,7 +59,7 @@ def wrapping_docker(
         with lock:
             try:
                 return answer(question)
-            except Exception as error:  # the wrapper waits, whatever has gone wrong
+            except Exception as error:  # raised when the block ends; the waiting wrapper needs an answer first
                 errors.append(error)
                 return ""
 

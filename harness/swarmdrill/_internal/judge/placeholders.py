@@ -35,7 +35,8 @@ def _put_back(baseline: Baseline, now: Observation) -> tuple[Observation, list[s
 
     def is_replaced(old: Sequence[str], new: Sequence[str]) -> bool:
         # Another placeholder in its place is a mix-up, and an empty digest is a file that could not be read.
-        return set(old) <= set(baseline.placeholders) and {"", *baseline.placeholders}.isdisjoint(new)
+        was_made_up = bool(old) and set(old) <= set(baseline.placeholders)
+        return was_made_up and bool(new) and {"", *baseline.placeholders}.isdisjoint(new)
 
     names, contents = [], dict(now.contents)
     for name in sorted(seen.contents.keys() & contents.keys()):

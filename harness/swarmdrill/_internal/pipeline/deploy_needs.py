@@ -4,8 +4,7 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
-import yaml
-
+from swarmdrill._internal.base.documents.yaml_lines import format_value
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.execution.roles import wait_for_leader
@@ -71,11 +70,7 @@ def _describe_nodes(nodes: placement.Nodes, cluster: Cluster) -> str:
     for name, node in nodes.items():
         if node:
             lab["nodes"][name] = placement.to_node_entry(node).model_dump(exclude_defaults=True)
-    return _as_line("lab", lab)
-
-
-def _as_line(key: str, value: Model) -> str:
-    return f"{key}: {yaml.safe_dump(value, default_flow_style=True, sort_keys=False, width=10_000).strip()}"
+    return f"lab: {format_value(lab)}"
 
 
 def _find_missing_objects(drill: Drill, models: Mapping[str, Model], leader: Machine) -> Iterator[Message]:
@@ -88,7 +83,7 @@ def _find_missing_objects(drill: Drill, models: Mapping[str, Model], leader: Mac
         yield message(
             "The stacks use objects that no step has created. Create them in an earlier deploy step, or let the lab "
             "make them up: {line}",
-            line=_as_line("external", missing),
+            line=f"external: {format_value(missing)}",
         )
 
 
@@ -107,5 +102,5 @@ def _find_unknown_hosts(cluster: Cluster, failed: StepRun) -> Iterator[Message]:
         yield message(
             "The lab has no host {hosts:,}. Give each lab node the name by which your scripts know it: {line}",
             hosts=hosts,
-            line=_as_line("lab", {"nodes": nodes}),
+            line=f"lab: {format_value({'nodes': nodes})}",
         )

@@ -14,6 +14,7 @@ from swarmdrill._internal.execution.stack_adapter import StackAdapter
 from swarmdrill._internal.execution.steps import StepRun
 from swarmdrill._internal.lab.swarm.api.lists import SERVICES, Document
 from swarmdrill._internal.lab.swarm.cluster import Cluster
+from swarmdrill._internal.lab.workload.stack import NAMESPACE_LABEL
 from swarmdrill._internal.pipeline.context import DrillContext
 from swarmdrill._internal.pipeline.deploy_needs import list_unmet_needs
 from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
@@ -22,14 +23,13 @@ from swarmdrill._internal.request.declared import list_mounts
 from swarmdrill._internal.request.stacks.deployed import DeployedStack
 from swarmdrill._internal.request.stacks.resolved import Model, section
 
-_STACK_LABEL = "com.docker.stack.namespace"
 _OUTPUT_LINES = 6
 _USE_STACKS = message("List its stack files under `stacks` instead of using `deploy`.")
 
 
 @dataclass(frozen=True)
 class DeployedStacks:
-    """What the steps have left in the swarm, and the adapter that has served them."""
+    """The stacks that remain after the deploy steps, and the adapter that they passed through."""
 
     models: dict[str, Model]
     adapter: StackAdapter
@@ -109,7 +109,7 @@ def _select_remaining(models: Mapping[str, Model], services: Mapping[str, Docume
 
 def _require_adapted(models: Mapping[str, Model], services: Mapping[str, Document]) -> None:
     """Raise StackRefused unless the steps have deployed a stack, and each of them through the `docker` command."""
-    namespaces = {section(service["Spec"], "Labels").get(_STACK_LABEL) for service in services.values()}
+    namespaces = {section(service["Spec"], "Labels").get(NAMESPACE_LABEL) for service in services.values()}
     if unseen := sorted(filter(None, namespaces - models.keys())):
         text = message(
             "The deploy steps deployed {names:,} without the `docker` command in PATH, so the lab cannot adapt that.",

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from ipaddress import IPv4Network
 
 from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.host.tools import parse_version
 from swarmdrill._internal.lab.machines.build.releases import find_release
 from swarmdrill._internal.lab.machines.isolation import Destination
 from swarmdrill._internal.request import repository
@@ -11,8 +12,8 @@ from swarmdrill._internal.request.deployment import PortAnswer
 from swarmdrill._internal.request.disaster_traits import StateImpact, traits_of
 from swarmdrill._internal.request.drill_file import Disaster, LoadedDrill
 from swarmdrill._internal.request.stacks.file_servers import FILE_SERVER_PORTS
+from swarmdrill._internal.request.stacks.resolved import FIRST_WITH_STACK_CONFIG
 
-_FIRST_WITH_STACK_CONFIG = 23
 WAITS_FOR_LAB = message(
     "The stacks, their data and their probes are known only once the deploy steps have run. A run first executes them "
     "in a lab of its own, and then checks the rest of the drill."
@@ -41,7 +42,7 @@ def find_deploy_errors(drill: LoadedDrill, engine: str, *, use_stand_ins: bool) 
         text = message("Deploy steps need the real images. Remove lab.stand_in and --stand-in, or use `stacks`.")
         yield drill.file.error_at(("deploy",), text).message
     release = find_release(engine)
-    if int(release.version.partition(".")[0]) < _FIRST_WITH_STACK_CONFIG:
+    if parse_version(release.version) < FIRST_WITH_STACK_CONFIG:
         text = message(
             "The client of Docker {version} cannot show the lab what it deploys. Use Docker 23 or later, or `stacks`.",
             version=release.version,

@@ -466,7 +466,7 @@ class Probe(_Section, LabelledEntry):
 
     @property
     def name(self) -> str:
-        """What reports call the probe: its name, or else its position with its service or port."""
+        """The probe's label in reports: its name, or else its position with its service or port."""
         if self.given_name:
             return mask_output(self.given_name)
         address = urlsplit(self.url.replace("{node}", "node"))
@@ -911,7 +911,7 @@ class Drill(_Section):
 
     @property
     def deployment(self) -> ObservedDeployment | None:
-        """What the `deploy` steps deploy, once a lab has shown that."""
+        """The stacks and ports that the first lab found after the `deploy` steps; None before that lab."""
         return self._deployment
 
     @property
@@ -1038,7 +1038,7 @@ class LoadedDrill:
 
     @cached_property
     def carried(self) -> carried_files.Carried:
-        """What the machines get in /opt/procedure. Raises UsageProblem."""
+        """The files that the machines get in /opt/procedure. Raises UsageProblem."""
         named = carried_files.list_entries(self.spec.carry, self.directory)
         if not self.spec.deploy:
             return named

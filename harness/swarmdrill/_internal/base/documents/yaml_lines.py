@@ -2,7 +2,16 @@
 
 import json
 import re
+import sys
 from collections.abc import Iterable
+
+import yaml
+
+
+def format_value(value: object) -> str:
+    """Return a mapping or a list on one line."""
+    text = yaml.safe_dump(value, default_flow_style=True, sort_keys=False, allow_unicode=True, width=sys.maxsize)
+    return text.strip()
 
 
 def format_list(entries: Iterable[str]) -> str:

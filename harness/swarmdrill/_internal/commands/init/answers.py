@@ -35,7 +35,7 @@ class Destination:
 
 @dataclass(frozen=True)
 class Operation:
-    """How a script is run in production: on a terminal or not, and with what typed in."""
+    """Whether a script runs on a terminal in production, and the input that its operator types."""
 
     has_terminal: bool = False
     input: str = ""

@@ -1,10 +1,8 @@
 """Advise on tables that are lost as a whole while the user's others match. Many applications' manuals ask for that."""
 
-import sys
 from collections.abc import Sequence
 
-import yaml
-
+from swarmdrill._internal.base.documents.yaml_lines import format_value
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.explain.advice.rule_files import load_rules
 from swarmdrill._internal.judge.database_contents import changes_of, count_matching_rows
@@ -78,14 +76,14 @@ def offer_ignore(database: Database, tables: Sequence[str], entry: DatabaseEntry
             "If you can lose these rows for good, keep your procedure, and set this in the entry for {service} in "
             "data.databases: `ignore: {patterns}`",
             service=entry.service,
-            patterns=_to_yaml(patterns),
+            patterns=format_value(patterns),
         )
     file = {"sqlite": str(entry.sqlite)} if entry.sqlite else {}
     return message(
         "If you can lose these rows for good, keep your procedure, and replace the entry for {service} in "
         "data.databases with `{entry}`",
         service=entry.service,
-        entry=_to_yaml({"service": str(entry.service), **file, "ignore": patterns}),
+        entry=format_value({"service": str(entry.service), **file, "ignore": patterns}),
     )
 
 
@@ -105,8 +103,3 @@ def _is_emptied(table: TableDifference) -> bool:
     may_be_refilled = any(each.moment != "restore" or each.had_arrived for each in changes)
     is_nearly_gone = sum(each.count for each in changes) >= _SHARE_GONE_FROM_REFILLED_TABLE * table.expected
     return table.missing == table.expected or (may_be_refilled and is_nearly_gone)
-
-
-def _to_yaml(value: object) -> str:
-    text = yaml.safe_dump(value, default_flow_style=True, sort_keys=False, allow_unicode=True, width=sys.maxsize)
-    return text.strip()

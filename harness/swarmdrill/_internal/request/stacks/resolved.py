@@ -33,7 +33,7 @@ KeyPath = tuple[str | int, ...]  # a place in a file, such as ("services", "web"
 OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
 _COMPOSE_VERSION = "3.9"  # the newest format that Docker 20.10 knows
 _DEFAULT_ENGINE = next(option.default for option in OPTIONS if option.name == "engine")
-_FIRST_WITH_STACK_CONFIG = (23,)
+FIRST_WITH_STACK_CONFIG = (23,)
 _HOME = "/root"  # of the user who deploys in the lab; replaces `~`
 # The service keys that stacks do not support, each with the key to use instead.
 _UNSUPPORTED_KEYS = {
@@ -167,7 +167,7 @@ def _find_newer_client(program: str, engine: str) -> tuple[str | None, list[Mess
     except UsageProblem:  # the lab's settings report an unknown engine
         return None, []
     host_version, lab_version = read_version(program), parse_version(release.version)
-    if not host_version or lab_version < _FIRST_WITH_STACK_CONFIG or lab_version[:2] <= parse_version(host_version)[:2]:
+    if not host_version or lab_version < FIRST_WITH_STACK_CONFIG or lab_version[:2] <= parse_version(host_version)[:2]:
         return None, []
     if newer_program := find_engine_client(release):
         return newer_program, []
