@@ -19,12 +19,20 @@ _RECENT_RUNS = 7  # the damage of a result before these is left to `certificates
 
 @dataclass
 class Comparison:
-    """`losses` has those of single tables, by the store's name. Their names are sealed."""
+    """The result of comparing a night with the earlier ones.
+
+    Args:
+        losses: those of single tables, by the store's name. Their names are sealed.
+        alarms: a phrase for each measured loss or standstill that is not waived.
+        to_accept: the names that `--accept-size` needs for this night to pass.
+    """
 
     sizes: list[StoreSize] = field(default_factory=list)
     missing_proof: list[MissingProof] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
     losses: dict[str, Sequence[Loss]] = field(default_factory=dict)
+    alarms: list[Message] = field(default_factory=list)
+    to_accept: list[str] = field(default_factory=list)
 
     def list_lost_parts(self, open_name: Callable[[str], str]) -> Iterator[str]:
         """Yield a line for the private log about each table that has vanished or shrunk."""
@@ -72,6 +80,14 @@ def compare_with_earlier(
     for size, anomalies in doubts.values():
         damage = _list_damage(size, verified.values(), history)
         comparison.missing_proof += _list_missing_proof(size, anomalies, damage, rules)
+        needs_proof = not _is_named(size, rules.need_no_proof)
+        if anomalies.losses and needs_proof:
+            comparison.alarms.append(message("{name} has shrunk", name=label_store(size)))
+        if anomalies.standstill:
+            comparison.alarms.append(message("{name} has stopped changing", name=label_store(size)))
+        is_refused = anomalies.standstill or (needs_proof and size.amount is not None)
+        if is_refused and size.ruling is not SizeRuling.ACCEPTED and size.name not in comparison.to_accept:
+            comparison.to_accept.append(size.name)
     comparison.notes += _list_notes(comparison.sizes)
     if comparison.sizes and not history.unverified.isdisjoint([*earlier][-_RECENT_RUNS:]):
         text = message("Earlier results were signed with another key, so their sizes could not be authenticated.")
