@@ -1,9 +1,10 @@
 """Run the GitHub action and the GitLab template against a fake Docker, which records its calls in $HOME."""
 
 import os
+import shlex
 import shutil
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,8 @@ from swarmdrill._internal.reports import signature
 
 ACTION = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))
 GITLAB_JOB = yaml.safe_load((ROOT / "examples/ci/gitlab/certify.yml").read_text(encoding="utf-8"))["swarmdrill certify"]
+# How each version of GitLab Runner wraps a script. In the older one, bash reports a command that fails as exit code 1.
+GITLAB_WRAPPERS = {"19.0": ": | eval {}", "19.1": "(eval {}) < /dev/null"}
 REPOSITORY = "a repository"
 # The file `images` lists the engine's images. A pull of private/* needs a login. Like a container, `exec` passes on
 # only the variables that `run` or `exec` names.
@@ -81,11 +84,19 @@ def pull_request(source: str | None, event: str = "pull_request") -> dict[str, A
     return {"event_name": event, "event": {"pull_request": {"head": head}}}
 
 
+def run_gitlab_script(lines: Sequence[str], directory: Path, environment: Mapping[str, str], wrapper: str) -> ActionRun:
+    """Run a job's `before_script` and `script` lines in one shell, as GitLab Runner does."""
+    job = wrapper.format(shlex.quote("\n".join(lines)))
+    done = subprocess.run([*BASH, f"{job}\nexit 0"], cwd=directory, env=environment, capture_output=True, text=True)
+    return ActionRun(done.returncode, done.stdout + done.stderr)
+
+
 class CiRunner:
     """A runner's home: a repository with a drill, the action's files, the key ops.key and fake programs."""
 
     def __init__(self, home: Path) -> None:
         self.home, self.repository = home, home / REPOSITORY
+        self.gitlab_wrapper = GITLAB_WRAPPERS["19.0"]
         for name in (REPOSITORY, "bin", "temp", "place", "cgroup", ".docker"):
             (home / name).mkdir()
         write_drill(self.repository)
@@ -128,9 +139,7 @@ class CiRunner:
         """Run the template's script with these variables."""
         given = {"CERTIFICATE_KEY": key, "CERTIFY_OPTIONS": options, "PACKAGE": package, **variables}
         environment = self._environment(drill_result) | GITLAB_JOB["variables"] | {k: v for k, v in given.items() if v}
-        command = [*BASH, "\n".join(GITLAB_JOB["script"])]
-        done = subprocess.run(command, cwd=self.repository, env=environment, capture_output=True, text=True)
-        return ActionRun(done.returncode, done.stdout + done.stderr)
+        return run_gitlab_script(GITLAB_JOB["script"], self.repository, environment, self.gitlab_wrapper)
 
     def _environment(self, finds: str) -> dict[str, str]:
         places = {"HOME": "", "TMPDIR": "temp", "PLACE": "place", "CGROUPS": "cgroup"}

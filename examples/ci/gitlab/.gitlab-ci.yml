@@ -21,6 +21,7 @@ default:
   image: debian:trixie-20260421@sha256:35b8ff74ead4880f22090b617372daff0ccae742eb5674455d542bef71ef1999
   interruptible: true # by a newer pipeline of the same branch
   before_script:
+    - trap 'exit $?' ERR # without this, GitLab Runner before 19.1 turns every exit code into 1
     - chmod -R go-w . # the runner clones with umask 0000, and some programs ignore files that everybody may write
   artifacts: &kept # a job's own `artifacts` replaces all of this
     name: reports-$CI_JOB_NAME_SLUG

@@ -38,6 +38,8 @@ swarmdrill certify:
     DRILL_CACHE_POLICY: pull-push
     RUNNER_SCRIPT_TIMEOUT: 60m # shorter than the job's, so that the reports are uploaded after a timeout
   script:
+    # Without this, GitLab Runner before 19.1 turns every exit code into 1.
+    - trap 'exit $?' ERR
     # A copy of prepare-debian, which explains these steps. An included file cannot bring scripts with it.
     - |
       cgroups=${CGROUPS:-/sys/fs/cgroup}
