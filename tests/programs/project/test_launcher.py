@@ -2,6 +2,7 @@
 
 import csv
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from fakes import ROOT
+from fakes.guide_cron_job import GUIDE, install_cron_job
 from fakes.programs import script
 
 # It fails for calls that match $FAIL, and writes the arguments of the user's command to `command`, one on each line.
@@ -116,6 +118,33 @@ def test_variables_are_passed_by_name_unless_they_describe_the_host(home: Path) 
     launch(home, "certify", **dict.fromkeys(passed + withheld, "hunter2"))
     assert tuple(name for name in passed + withheld if f"--env={name}" in command(home)) == passed
     assert "hunter2" not in (home / "calls").read_text()
+
+
+def test_cron_job_of_the_guide_runs_through_the_launcher(home: Path) -> None:
+    root = home / "host"
+    job = install_cron_job(root)
+    (root / "usr/local/bin/swarmdrill").symlink_to(home / "a clone/container/swarmdrill")
+    (root / "var/backups/copy").mkdir()
+    env = {"HOME": str(home), "PATH": f"{home / 'bin'}:{os.defpath}", "STATUS": "3"}
+    assert subprocess.run([job, "--accept-size=db"], env=env, capture_output=True).returncode == 3
+    assert command(home)[-1] == "--accept-size=db"
+    assert {"--env=SWARMDRILL_COMMAND", "--env=RESTIC_PASSWORD"} <= set(command(home))
+    mounted = ("srv/drill", "var/backups/copy", "var/lib/prometheus/node-exporter")
+    assert extra_mounts(home) == {root / name for name in mounted}
+
+
+def test_container_can_mount_the_directories_of_the_guide() -> None:
+    """The test above moves them below a temporary directory, which the launcher never refuses."""
+    launcher = (ROOT / "container/swarmdrill").read_text()
+    (function,) = re.findall(r"(?ms)^is_system_directory\(\).*?^}", launcher)
+
+    def is_refused(directory: str) -> bool:
+        return subprocess.run(["sh", "-c", f'{function}; is_system_directory "$0"', directory]).returncode == 0
+
+    directories = set(re.findall(r"[ `=](/(?:opt|srv|var)/[\w/-]+)", GUIDE))
+    assert {"/srv/swarmdrill", "/srv/drill", "/var/backups/copy"} <= directories
+    assert [*filter(is_refused, directories)] == []
+    assert is_refused("/opt/swarmdrill")
 
 
 def test_only_images_that_the_host_has_are_declared_as_supplied(home: Path) -> None:

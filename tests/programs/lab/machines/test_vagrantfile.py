@@ -87,7 +87,7 @@ def load_vagrantfile(
             **inherited,
             **LARGE_HEAP,
             "SWARMDRILL_LAB": str(lab),
-            "SWARMDRILL_COMMAND": str(lab / "swarmdrill"),
+            "SWARMDRILL_EXECUTABLE": str(lab / "swarmdrill"),
             "VAGRANT_HOME": str(lab / "home"),
             "VAGRANT_DOTFILE_PATH": str(lab / "vagrant"),
             "LANG": "C.UTF-8",

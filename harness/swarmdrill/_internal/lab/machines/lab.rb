@@ -8,7 +8,7 @@ module SwarmdrillLab
   CHECKOUT = File.expand_path("../../../../..", __dir__)
   STATE = [ENV["SWARMDRILL_STATE_DIR"], ".swarmdrill"].find { |name| !name.to_s.empty? }
   DIRECTORY = ENV["SWARMDRILL_LAB"] || File.join(File.expand_path(STATE, CHECKOUT), "labs", "default")
-  COMMAND = ENV["SWARMDRILL_COMMAND"] || File.join(CHECKOUT, ".venv", "bin", "swarmdrill")
+  COMMAND = ENV["SWARMDRILL_EXECUTABLE"] || File.join(CHECKOUT, ".venv", "bin", "swarmdrill")
   LOCK = Mutex.new
 
   def self.command(*arguments)
