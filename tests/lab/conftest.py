@@ -3,12 +3,13 @@
 import fcntl
 import os
 import signal
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
 
 from nightly import plugin, record, suites
+from product import upgrade_replays
 from product.checkout import ROOT
 from product.running import Product
 
@@ -60,6 +61,19 @@ def _find_case(name: str, items: list[pytest.Item]) -> list[pytest.Item]:
     if not found:
         raise pytest.UsageError(f"There is no case {name}. --collect-only lists the cases, in brackets.")
     return found
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
+    """Once a test has passed, replay each upgrade that it has rehearsed. `--save-recordings` keeps them."""
+    result = yield
+    product = pyfuncitem.funcargs.get("product")
+    if isinstance(product, Product) and product.rehearsals:
+        for rehearsal in product.rehearsals:
+            upgrade_replays.require_same_decision(rehearsal)
+        if pyfuncitem.config.getoption("save_recordings"):
+            upgrade_replays.save(product.rehearsals, pyfuncitem.name, product.tmp_path)
+    return result
 
 
 @pytest.fixture

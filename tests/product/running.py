@@ -6,12 +6,13 @@ import shlex
 import signal
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from product.checkout import BIN, PROVIDER, ROOT, SECONDS
 from product.leftovers import machines
+from product.upgrade_replays import Rehearsal, find_rehearsals
 
 
 @dataclass
@@ -121,6 +122,7 @@ class Product:
 
     tmp_path: Path
     runs: list[Run] = field(default_factory=list)
+    rehearsals: list[Rehearsal] = field(default_factory=list)  # of `upgrade`; conftest.py replays them
 
     def scenarios(self, *arguments: str, **environment: str) -> Run:
         """Start pytest without waiting for it."""
@@ -171,7 +173,8 @@ class Product:
         self, *arguments: str, seconds: float = SECONDS, **environment: str
     ) -> subprocess.CompletedProcess[str]:
         """Run a `swarmdrill` command and wait for it."""
-        return subprocess.run(
+        started = time.time()
+        process = subprocess.run(
             [str(BIN / "swarmdrill"), *arguments],
             cwd=ROOT,
             capture_output=True,
@@ -180,6 +183,14 @@ class Product:
             check=False,
             env={**_clean_environment(), **environment},
         )
+        if arguments[:1] == ("upgrade",):
+            self.rehearsals += find_rehearsals(_find_reports_dir(arguments), since=started)
+        return process
+
+
+def _find_reports_dir(arguments: Sequence[str]) -> Path:
+    given = [word.partition("=")[2] for word in arguments if word.startswith("--reports-dir=")]
+    return ROOT / (given[-1] if given else "reports")
 
 
 def _clean_environment() -> dict[str, str]:

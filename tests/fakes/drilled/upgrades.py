@@ -1,9 +1,11 @@
 """Build the results of upgrade rehearsals for tests."""
 
+from dataclasses import replace
 from typing import Any
 
 from swarmdrill._internal.base.messages import NO_MESSAGE, message
-from swarmdrill._internal.commands.upgrade.decision import RunMetadata, build_outcome, decide
+from swarmdrill._internal.commands.upgrade.conclusion import RunMetadata, build_outcome
+from swarmdrill._internal.commands.upgrade.decision import decide
 from swarmdrill._internal.commands.upgrade.job import (
     ComparisonResult,
     Ending,
@@ -23,6 +25,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 )
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
+from swarmdrill._internal.judge.policy import STRICT
 
 VERSIONS, MOVES = ("26.1.5", "28.5.2"), (Move(("leader",)),)
 REQUESTS = Requests(900, 12, {"http://{node}/": 0.4}, 0.002, 0.003, 0.02)
@@ -61,4 +64,6 @@ def successful_upgrade(**changed: Any) -> UpgradeResults:
 def decide_outcome(upgrade: UpgradeResults, lab_failure: str = "") -> UpgradeOutcome:
     """Return the content of upgrade.json for these results."""
     metadata = RunMetadata({"provider": "docker"}, "swarmdrill upgrade", 200)
-    return build_outcome(upgrade, decide(upgrade, message(lab_failure) if lab_failure else NO_MESSAGE), metadata)
+    if lab_failure:
+        upgrade = replace(upgrade, ending=Ending(lab_failure=message(lab_failure)))
+    return build_outcome(upgrade, decide(upgrade, STRICT), metadata)

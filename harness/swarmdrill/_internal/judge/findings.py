@@ -8,6 +8,7 @@ from swarmdrill._internal.judge.coverage import find_unlisted_damage, find_unpro
 from swarmdrill._internal.judge.data import DATA_CAUSES
 from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.objects import find_backup_side_effects
+from swarmdrill._internal.judge.old_entries import find_old_entry_warnings
 from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.plain_containers import find_container_warnings
 from swarmdrill._internal.judge.policy import Policy
@@ -19,15 +20,30 @@ from swarmdrill._internal.judge.recording import Checkpoint, Recording
 def list_findings(recording: Recording, policy: Policy) -> list[Reason]:
     """Return every failure and warning of a finished drill."""
     checkpoints = recording.checkpoints
+    findings = downgrade_disproved_findings(list_findings_so_far(recording), checkpoints)
+    return [*findings, *list_later_findings(checkpoints, policy)]
+
+
+def list_later_findings(
+    checkpoints: Sequence[Checkpoint], policy: Policy, *, follows_restore: bool = True
+) -> list[Reason]:
+    """Return the failures and warnings that follow the checks, for a disaster, a fault drill, an upgrade or a rollback.
+
+    An upgrade restores nothing, so only the findings about the swarm as it runs apply to it.
+    """
+    if not checkpoints:
+        return []
+    findings: list[Reason] = []
+    if follows_restore:
+        findings += find_unlisted_damage(checkpoints)
+        findings += find_unproven_data(checkpoints)
+        findings += find_data_warnings(checkpoints)
+        findings += find_partial_losses(checkpoints, policy.accepted_losses)
+    else:
+        findings += find_old_entry_warnings(checkpoints[-1].baseline, checkpoints[-1].observation)
     observations = [checkpoint.observation for checkpoint in checkpoints]
-    return [
-        *downgrade_disproved_findings(list_findings_so_far(recording), checkpoints),
-        *find_unlisted_damage(checkpoints),
-        *find_unproven_data(checkpoints),
-        *find_data_warnings(checkpoints),
-        *find_partial_losses(checkpoints, policy.accepted_losses),
-        *(find_container_warnings(checkpoints[0].baseline, observations) if checkpoints else ()),
-    ]
+    findings += find_container_warnings(checkpoints[0].baseline, observations)
+    return findings
 
 
 def list_findings_so_far(recording: Recording) -> list[Reason]:

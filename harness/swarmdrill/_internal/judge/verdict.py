@@ -85,7 +85,7 @@ def _list_gaps(recording: Recording) -> Sequence[str]:
 
 
 def _judge_fault_drill(recording: FaultRecording, policy: Policy) -> FaultJudgement:
-    judgement = judge_faults(recording, policy.accepted_losses)
+    judgement = judge_faults(recording, policy)
     restores = (trial.restore for trial in recording.trials if trial.restore)
     compared = [checkpoint for restore in restores for checkpoint in restore.contents.values()]
     missing_proof, untested = assess_proof(recording.final_contents, policy, compared)

@@ -24,7 +24,7 @@ from swarmdrill._internal.base.languages import using_language
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import main
-from swarmdrill._internal.commands.upgrade.decision import NEEDS_FULL_DEPTH
+from swarmdrill._internal.commands.upgrade.conclusion import NEEDS_FULL_DEPTH
 from swarmdrill._internal.commands.upgrade.move_plan import Move, SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import (
     UPGRADE_ADAPTER,

@@ -15,6 +15,7 @@ from swarmdrill._internal.commands.upgrade.move_plan import Move, SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, Decision
 from swarmdrill._internal.commands.upgrade.report import answer, page
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
+from swarmdrill._internal.judge.policy import STRICT
 from swarmdrill._internal.judge.recording import read_recordings
 
 MIXED, UPGRADED = "manager1 to 28.5.2", "worker1 to 28.5.2"
@@ -42,7 +43,7 @@ def replay(checkpoints, *stages):
     )
     by_stage = {each.stage: each for each in checkpoints}
     results.notes.step_failures = {number: by_stage[stage].assess().failures for number, stage in enumerate(stages, 1)}
-    return decide(results)
+    return decide(results, STRICT)
 
 
 def test_only_the_mixed_versions_fail(checkpoints):

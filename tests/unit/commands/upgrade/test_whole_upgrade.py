@@ -19,6 +19,7 @@ from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import File, ShellError
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.state_directory import SWARM, TASKS
+from product import upgrade_replays
 from swarmdrill._internal.agent.protocol import Definition
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.commands.upgrade import engines, rollback
@@ -64,6 +65,8 @@ class Upgrade:
         status = self.project.run("upgrade", f"--from={OLD}", f"--to={NEW}", "--drill=drill.yaml", *options)
         self.report = self.project.read_report("upgrade.json") or {}
         assert self.report.get("verdict") == {0: "go", 1: "no-go", 2: None, 3: "unknown"}[status]
+        for rehearsal in upgrade_replays.find_rehearsals(self.project.directory / "reports"):
+            upgrade_replays.require_same_decision(rehearsal)
         return [status, *self.report.get("causes", ())]
 
     def fail_installation(self, version, error):

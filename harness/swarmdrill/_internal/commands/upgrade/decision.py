@@ -1,16 +1,16 @@
-"""Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab)."""
+"""Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab).
+
+The command, its JUnit case and the replays all call `decide`.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
-from functools import reduce
 
-import swarmdrill
-from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quoted
+from swarmdrill._internal.base.errors import ExitStatus
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message, quoted
 from swarmdrill._internal.base.note_kinds import NoteKind
-from swarmdrill._internal.commands.upgrade.failure_risks import SERVICE_CAUSES, describe_matching_risks
-from swarmdrill._internal.commands.upgrade.images import describe_image_assumptions
+from swarmdrill._internal.commands.upgrade.failure_risks import SERVICE_CAUSES
 from swarmdrill._internal.commands.upgrade.job import StopCause, UpgradeNotes, UpgradeResults
 from swarmdrill._internal.commands.upgrade.left_data import RESTART_LOSS_ADVICE
 from swarmdrill._internal.commands.upgrade.load import (
@@ -20,50 +20,29 @@ from swarmdrill._internal.commands.upgrade.load import (
 )
 from swarmdrill._internal.commands.upgrade.mixed_versions import SERVICE_COMMANDS
 from swarmdrill._internal.commands.upgrade.outcome import (
-    FORMAT,
     Decision,
-    Procedure,
     RollbackMethod,
-    StoredCheck,
-    UpgradeOutcome,
     UpgradeStep,
 )
-from swarmdrill._internal.commands.upgrade.preflight.checks import FROM_VERSION_CHECK_ID, CheckResult
-from swarmdrill._internal.commands.upgrade.request import Depth
-from swarmdrill._internal.commands.upgrade.settled import is_settled
+from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
 from swarmdrill._internal.execution.docker_failures import is_secrets_remount_race
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
 from swarmdrill._internal.judge.causes import pair_with_causes
 from swarmdrill._internal.judge.consequences import can_lead_to
-from swarmdrill._internal.judge.coverage import build_coverage_table
 from swarmdrill._internal.judge.data import DATA_CAUSES
-from swarmdrill._internal.judge.data_warnings import find_data_warnings, find_failed_traffic
-from swarmdrill._internal.judge.old_entries import find_old_entry_warnings
-from swarmdrill._internal.judge.partial_losses import find_partial_losses
-from swarmdrill._internal.judge.plain_containers import find_container_warnings
-from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
+from swarmdrill._internal.judge.findings import list_later_findings
+from swarmdrill._internal.judge.missing_proof import find_missing_proof_of_rollback
+from swarmdrill._internal.judge.policy import STRICT, Policy
+from swarmdrill._internal.judge.proof import MissingProof
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, Severity, without_warnings
 from swarmdrill._internal.judge.weighing import weigh
 from swarmdrill._internal.judge.wording import collect_advice
-from swarmdrill._internal.lab.machines import daemon_json
-from swarmdrill._internal.pipeline.recovery import list_not_checked
 
 _CONCLUSIVE_CAUSES = {"members-changed", *DATA_CAUSES}  # an overloaded host cannot explain these
+_REPORTED_AS_MISSING_PROOF = {Cause.DATA_NOT_PROVEN, Cause.TRAFFIC_FAILED}
 _OUTAGES = {"not-back", *SERVICE_CAUSES}
 # The weighing is shared with `certify`, so its pass is called RESTORES. Every other verdict is a NO-GO.
 _DECISION_BY_VERDICT = {DrillVerdict.RESTORES: Decision.GO, DrillVerdict.UNKNOWN: Decision.UNKNOWN}
-NEVER_COVERED = (
-    message("failed requests to services without an HTTP probe").with_kind(NoteKind.OUT_OF_SCOPE),
-    message("timing on your own hardware (all times are from the lab)").with_kind(NoteKind.OUT_OF_SCOPE),
-)
-_EARLIER_ROLLBACKS = message("rollback from earlier steps (--depth=full)").with_kind(NoteKind.FULL_DEPTH)
-NEEDS_FULL_DEPTH = (
-    _EARLIER_ROLLBACKS,
-    message("restoring a mid-upgrade or post-upgrade backup on the old version (--depth=full)").with_kind(
-        NoteKind.FULL_DEPTH
-    ),
-    message("interrupted upgrades (--depth=full)").with_kind(NoteKind.FULL_DEPTH),
-)
-DAEMON_JSON_NOT_COVERED = message("your daemon configuration (--daemon-json)").with_kind(NoteKind.OUT_OF_SCOPE)
 ADVICE_BY_CAUSE = {  # by the cause of a NO-GO
     **{cause.value: cause.advice for cause in Cause},
     "check": message("Fix the failed preflight check before you upgrade."),
@@ -122,6 +101,9 @@ class UpgradeVerdict:
     causes: Sequence[str]  # the ids of the NO-GO reasons
     consequences: Sequence[Message] = ()  # the `reasons` that probably follow from an earlier one
     advice: Mapping[str, str] = field(default_factory=dict)  # by cause; empty for repeats and consequences
+    missing_proof: Sequence[MissingProof] = ()
+    warnings: Sequence[Message] = ()
+    refusal: Message = NO_MESSAGE  # why the upgrade could not start; if set, there is no decision to report
 
 
 @dataclass(frozen=True)
@@ -139,28 +121,50 @@ class _Failure:
         return self.finding.specific_advice or ADVICE_BY_CAUSE[self.cause]
 
 
-@dataclass(frozen=True)
-class RunMetadata:
-    """A rehearsal's lab, inputs and duration. Each field is copied to the field of that name in `UpgradeOutcome`."""
+def decide(results: UpgradeResults, policy: Policy) -> UpgradeVerdict:
+    """Return NO-GO if there is a finding, else UNKNOWN if the run is in doubt, else GO.
 
-    lab: Mapping[str, str]
-    repeat: str
-    seconds: float
-    engines: Mapping[str, str] = field(default_factory=dict)
-    files: Mapping[str, str] = field(default_factory=dict)
-    previous: str = ""
-    observations: str = ""
-    procedure: Procedure = field(default_factory=Procedure)
-    hosts: Mapping[str, str] = field(default_factory=dict)
+    The result depends on nothing but the arguments.
+    """
+    ending, session = results.ending, results.session
+    start_error = _find_start_error(results)
+    if ending.lab_failure:
+        decision = _weigh_results(results, policy, message("the lab broke: {problem}", problem=ending.lab_failure))
+    else:
+        decision = _weigh_results(results, policy, start_error)
+    if not any(check.result is CheckResult.ERROR for check in results.checks):  # that is a NO-GO even without a lab
+        decision = replace(decision, refusal=start_error)
+    # The session's status follows from the decision, unless something other than the upgrade failed.
+    is_explained = ending.lab_failure or start_error
+    if session and not is_explained and not (ending.is_complete and session.status is decision.verdict.exit_status):
+        if session.first_error:
+            return _weigh_results(results, policy, message("the lab broke: {problem}", problem=session.first_error))
+        return _weigh_results(results, policy, message("the run ended without a result; see the transcript"))
+    return decision
 
 
-def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> UpgradeVerdict:
-    """Return NO-GO if there is a finding, else UNKNOWN if the run is in doubt (as after a `lab_failure`), else GO."""
-    doubts = [lab_failure] if lab_failure else []  # the reasons for UNKNOWN
-    if not lab_failure and not results.stop:  # after a stop, the later stages are missing on purpose
+def has_no_decision(results: UpgradeResults) -> bool:
+    """Whether the session was interrupted or has rejected the request, without an error that explains it."""
+    is_aborted = results.session and results.session.status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED)
+    return bool(is_aborted) and not _find_start_error(results)
+
+
+def _find_start_error(results: UpgradeResults) -> Message:
+    """Return why the upgrade could not start, if so. Without a refusal, a failed check of daemon.json explains it."""
+    if not results.ending.refusal and results.session and results.session.status is ExitStatus.BAD_REQUEST:
+        for check in results.checks:
+            if check.id == "daemon-json" and check.result is CheckResult.ERROR:
+                return message("before the upgrade: {why}", why=check.finding)
+    return results.ending.refusal
+
+
+def _weigh_results(results: UpgradeResults, policy: Policy, early_end: Message) -> UpgradeVerdict:
+    """`early_end` says why the run did not end normally; it is empty if it did."""
+    doubts = [early_end] if early_end else []  # the reasons for UNKNOWN
+    if not early_end and not results.stop:  # after a stop, the later stages are missing on purpose
         doubts += _find_doubts(results)
     failures: list[_Failure] = []  # the reasons for NO-GO
-    for failure in _find_no_go_reasons(results):
+    for failure in _find_no_go_reasons(results, policy):
         finding, step_lag_seconds = failure.finding, failure.lag_seconds
         # Lag is how far the load generator fell behind its fixed schedule; `late` is its 99th percentile. If that is
         # high for the lab's slowdown factor (`pace`), the host is overloaded, and a timeout is only a doubt.
@@ -174,9 +178,10 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
             failures.append(failure)
     findings = [each.finding for each in failures]
     if not failures:
-        doubts += _describe_failed_built_in_rollback(results)
+        doubts += _describe_failed_built_in_rollback(results, policy)
+    missing_proof = _assess_proof(results, policy)
     # Doubts count only as gaps, because the lab was ruled out as each failure was recorded.
-    weighing = weigh(findings, gaps=doubts, missing_proof=results.notes.missing_proof)
+    weighing = weigh(findings, gaps=doubts, missing_proof=missing_proof)
     decision = _DECISION_BY_VERDICT.get(weighing.verdict, Decision.NO_GO)
     unfinished = [doubt.with_kind(NoteKind.UNFINISHED) for doubt in weighing.doubts]
     groups = _group_by_cause(failures)
@@ -191,12 +196,42 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
         causes=causes,
         consequences=tuple(each.finding.text for group in groups for each in group[1:]),
         advice={cause: advice.get(cause, "") for cause in causes},
+        missing_proof=missing_proof,
+        warnings=[*dict.fromkeys(_find_warnings(results, policy, decision))],
     )
 
 
-def list_causes_of_no_go(results: UpgradeResults) -> list[Reason]:
+def _assess_proof(results: UpgradeResults, policy: Policy) -> Sequence[MissingProof]:
+    """Return what the rollbacks left not proven."""
+    missing: list[MissingProof] = []
+    for checkpoint in results.notes.checkpoints:
+        missing += find_missing_proof_of_rollback(checkpoint)
+    if results.notes.restore_ends:
+        missing += policy.skipped_steps
+    return policy.proof.apply(missing)
+
+
+def _list_findings_after_upgrade(results: UpgradeResults, policy: Policy) -> list[Reason]:
+    return list_later_findings(results.upgrade_checkpoints[-1:], policy, follows_restore=False)
+
+
+def _find_warnings(results: UpgradeResults, policy: Policy, decision: Decision) -> Iterator[Message]:
+    if not (results.stop and results.stop.cause is StopCause.LEFT_DATA):  # else they are the reasons for the stop
+        yield from results.notes.left_data.failures.values()
+    findings = _list_findings_after_upgrade(results, policy)
+    for checkpoint in results.notes.checkpoints:
+        if checkpoint.baseline.data.restore_has_begun:
+            findings += list_later_findings([checkpoint], policy)
+    for finding in findings:
+        # A loss that does not cause a NO-GO, such as one after the restore of a later backup, is worth a warning too.
+        is_warning = finding.severity is Severity.WARNING or decision is not Decision.NO_GO
+        if is_warning and finding.cause not in _REPORTED_AS_MISSING_PROOF:
+            yield finding.text
+
+
+def list_causes_of_no_go(results: UpgradeResults, policy: Policy = STRICT) -> list[Reason]:
     """Return the failures that follow from no other, each with its advice."""
-    groups = _group_by_cause([*_find_no_go_reasons(results)])
+    groups = _group_by_cause([*_find_no_go_reasons(results, policy)])
     return [replace(first.finding, specific_advice=first.advice) for first, *_ in groups]
 
 
@@ -239,131 +274,7 @@ def _identify(failed_checks: Sequence[Reason]) -> Iterator[tuple[str, Reason]]:
         yield f"{key}/{occurrences[key]}", reason
 
 
-def _collect_advice(results: UpgradeResults, decision: UpgradeVerdict) -> dict[str, str]:
-    """Return the known risks of the failing services, then the advice for each cause of a NO-GO."""
-    risks = describe_matching_risks(results) if decision.verdict is Decision.NO_GO else {}
-    by_cause = {each: decision.advice.get(each, ADVICE_BY_CAUSE[each]) for each in decision.causes}
-    return {**risks, **by_cause}
-
-
-def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: RunMetadata) -> UpgradeOutcome:
-    request, notes = results.plan.request, results.notes
-    after_upgrade = results.comparison.checkpoint
-    # The checkpoints up to the end of the upgrade. Later ones belong to the rollbacks.
-    upgrade_checkpoints = notes.checkpoints[: notes.checkpoints.index(after_upgrade) + 1] if after_upgrade else []
-    return UpgradeOutcome(
-        format=FORMAT,
-        name=message("Docker {versions:,}", versions=reduce(_format_version_change, request.versions)),
-        verdict=decision.verdict,
-        reasons=list(decision.reasons),
-        causes=decision.causes,
-        consequences=list(decision.consequences),
-        issued=datetime.now(UTC).replace(microsecond=0),
-        swarmdrill=swarmdrill.__version__,
-        versions=list(request.versions),
-        engines={name: _describe_engine(source, notes.runtimes.get(name)) for name, source in metadata.engines.items()},
-        order=request.order,
-        seed=request.seed,
-        moves=request.describe_moves(),
-        depth=request.depth.value,
-        lab=dict(metadata.lab),
-        files=dict(metadata.files),
-        previous=metadata.previous,
-        observations=metadata.observations,
-        checks=[StoredCheck.from_check(check, settled=is_settled(check, results)) for check in results.checks],
-        steps=results.steps,
-        elections=sum(step.leaderless is not None for step in results.steps),  # `leaderless`: time without a leader
-        requests=results.load.requests,
-        compared=results.comparison.is_complete,
-        changes=[each.text for each in results.changes],
-        crowded=list(results.comparison.unbalanced_services),
-        way_back=results.rollbacks,
-        interruptions=results.interruptions,
-        docker=list(notes.docker_failures),
-        not_covered=[*_find_coverage_gaps(results), *NEVER_COVERED],
-        repeat=metadata.repeat,
-        seconds=round(metadata.seconds, 1),
-        unknown_causes=list(decision.reasons) if decision.verdict is Decision.UNKNOWN else [],
-        not_checked=list_not_checked(notes.checkpoints),
-        services=after_upgrade.service_task_counts() if after_upgrade else [],
-        nodes=after_upgrade.node_statuses() if after_upgrade else [],
-        advice=_collect_advice(results, decision),
-        coverage=[each for each in build_coverage_table(upgrade_checkpoints) if each.kind != "image"],
-        assumptions=[*notes.assumptions, *describe_image_assumptions(notes.missing_images), *_describe_rejoins(notes)],
-        missing_images=notes.missing_images,
-        missing_proof=list(notes.missing_proof),
-        tasks=notes.tasks,
-        drill=notes.drill_name,
-        baseline=notes.baseline,
-        downtime=list(notes.downtime),
-        commands=notes.commands,
-        procedure_seconds=notes.procedure_seconds,
-        window=notes.has_window,
-        procedure=metadata.procedure,
-        hosts=dict(metadata.hosts),
-        stopped_step=results.stop.step_title if results.stop else "",
-        warnings=[
-            *_find_moves_from_data(results),
-            *_find_stopped_containers(results),
-            *dict.fromkeys([*_find_old_entries(results), *_find_rollback_warnings(results, decision.verdict)]),
-        ],
-    )
-
-
-def _describe_engine(source: str, runtimes: str | None) -> str:
-    return f"{source}, {runtimes}" if runtimes else source
-
-
-def _format_version_change(earlier: str, later: str) -> str:
-    return message("{earlier} to {later}", earlier=earlier, later=later)
-
-
-def _find_old_entries(results: UpgradeResults) -> Iterator[Message]:
-    if checkpoint := results.comparison.checkpoint:
-        yield from (warning.text for warning in find_old_entry_warnings(checkpoint.baseline, checkpoint.observation))
-
-
-def _find_moves_from_data(results: UpgradeResults) -> Iterator[Message]:
-    """Yield the moves away from local data that are not reported as the reason for a stop."""
-    left_data, stop = results.notes.left_data, results.stop
-    if not (stop and stop.cause is StopCause.LEFT_DATA):
-        yield from left_data.failures.values()
-
-
-def _find_stopped_containers(results: UpgradeResults) -> Iterator[Message]:
-    if checkpoint := results.comparison.checkpoint:
-        yield from (warning.text for warning in find_container_warnings(checkpoint.baseline, [checkpoint.observation]))
-
-
-def _find_rollback_warnings(results: UpgradeResults, verdict: Decision) -> Iterator[Message]:
-    for checkpoint in results.notes.checkpoints:
-        if checkpoint.baseline.data.restore_has_begun:
-            traffic = [*find_failed_traffic([checkpoint])]  # reported as missing proof
-            yield from (each.text for each in find_data_warnings([checkpoint]) if each not in traffic)
-            if verdict is not Decision.NO_GO:  # so the drill has accepted these
-                yield from (loss.text for loss in find_partial_losses([checkpoint]))
-
-
-def _find_coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
-    request = results.plan.request
-    # A complete run at full depth ends by restoring a backup from after the last step. `after` is a step's number.
-    steps_with_later_backup = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
-    if results.stop:
-        yield message("the rest of the upgrade, and the rollback (the rehearsal stopped at the failure)")
-    elif request.depth is not Depth.FULL:
-        yield from (each for each in NEEDS_FULL_DEPTH if each != _EARLIER_ROLLBACKS or len(request.moves) > 1)
-    elif len(results.steps) not in steps_with_later_backup:
-        yield message("the remaining rollbacks and interruptions (the drill ended early)")
-    yield from results.notes.not_covered
-    yield from (each.finding for each in results.checks if each.id == FROM_VERSION_CHECK_ID)
-    if not any(step.tested_mixed_versions for step in results.steps):
-        yield message("management commands on managers with different versions").with_kind(NoteKind.OUT_OF_SCOPE)
-    if not request.daemon_json:
-        yield DAEMON_JSON_NOT_COVERED
-    yield from daemon_json.adapt_for_lab(request.daemon_json, request.versions[0]).dropped_keys_message
-
-
-def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
+def _find_no_go_reasons(results: UpgradeResults, policy: Policy) -> Iterator[_Failure]:
     """Yield each NO-GO reason, as often as it was observed.
 
     An overloaded host can explain a `timeout_finding`, but never a `difference_finding`.
@@ -393,13 +304,14 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[_Failure]:
             yield _Failure(stop.cause.value, replace(difference_finding(text), specific_advice=stop.advice or None))
     # Skip timeouts that a step has already reported. Keep conclusive failures, which overload cannot excuse.
     reported_by_steps = {text for step in results.steps for text in step.findings.values()}
-    for change in _arrange(results.changes):  # the differences from the baseline, including timeouts
+    later_failures = without_warnings(_list_findings_after_upgrade(results, policy))
+    for change in _arrange([*results.changes, *later_failures]):  # the differences from the baseline, and timeouts
         if not (is_timeout(change.finding) and change.finding.text in reported_by_steps):
             cause = lost_node if _can_follow_from_lost_node(change.cause) else ""
             yield replace(change, cause="changed", follows_from=change.follows_from or cause)
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     if not results.notes.has_built_in_rollback:  # the lab's own backup is no part of the procedure
-        for text in _describe_failed_restores(results):
+        for text in _describe_failed_restores(results, policy):
             advice = _advise_on_rollback(results.notes)
             yield _Failure("no-way-back", replace(difference_finding(text), specific_advice=advice))
     for each in results.interruptions:
@@ -418,10 +330,15 @@ def _advise_on_loss(problem: _Failure) -> Message | None:
     return RESTART_LOSS_ADVICE if is_loss else None
 
 
-def _describe_failed_restores(results: UpgradeResults) -> Iterator[Message]:
-    for rollback in results.rollbacks:
-        if rollback.way is RollbackMethod.BACKUP and not rollback.works:  # BACKUP: the one from before the upgrade
-            yield message("rollback from the backup failed after step {n}: {why}", n=rollback.after, why=rollback.found)
+def _describe_failed_restores(results: UpgradeResults, policy: Policy) -> Iterator[Message]:
+    """Yield why each restore of the pre-upgrade backup failed: in its stage, or by what its last checkpoint shows."""
+    notes = results.notes
+    for number, rollback in enumerate(results.rollbacks, 1):
+        restored = notes.checkpoints[: notes.restore_ends.get(number, 0)][-1:]
+        failures = without_warnings(list_later_findings(restored, policy))
+        if rollback.way is RollbackMethod.BACKUP and (failures or not rollback.works):
+            why = join_messages(failure.text for failure in failures) if rollback.works else rollback.found
+            yield message("rollback from the backup failed after step {n}: {why}", n=rollback.after, why=why)
 
 
 def _advise_on_rollback(notes: UpgradeNotes) -> Message | None:
@@ -433,15 +350,6 @@ def _advise_on_rollback(notes: UpgradeNotes) -> Message | None:
             machines=notes.rejoined_workers,
         )
     return None
-
-
-def _describe_rejoins(notes: UpgradeNotes) -> Iterator[Message]:
-    if notes.has_built_in_rollback and notes.rejoined_workers:
-        yield message(
-            "assumes that you join and label {machines:,} again after a rollback from the backup, which does not "
-            "have the node IDs that your steps created",
-            machines=notes.rejoined_workers,
-        )
 
 
 def _can_follow_from_lost_node(cause: str) -> bool:
@@ -502,9 +410,9 @@ def _overload_message(lag_seconds: float) -> Message:
     return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=lag_seconds)
 
 
-def _describe_failed_built_in_rollback(results: UpgradeResults) -> Iterator[Message]:
+def _describe_failed_built_in_rollback(results: UpgradeResults, policy: Policy) -> Iterator[Message]:
     """Yield why a failed rollback from the lab's own backup prevents a GO. It is no reason for a NO-GO."""
-    if results.notes.has_built_in_rollback and (failed_restores := [*_describe_failed_restores(results)]):
+    if results.notes.has_built_in_rollback and (failed_restores := [*_describe_failed_restores(results, policy)]):
         yield from failed_restores
         yield message(
             "That rollback used the lab's own backup of the managers' state, so it says nothing about your procedure. "

@@ -4,12 +4,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from swarmdrill._internal.base.errors import SwarmdrillError
+from swarmdrill._internal.base.errors import ExitStatus, SwarmdrillError
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages
 from swarmdrill._internal.commands.upgrade.left_data import LeftData
 from swarmdrill._internal.commands.upgrade.move_plan import SwarmSize
 from swarmdrill._internal.commands.upgrade.outcome import (
     Downtime,
+    DrillCommand,
     Interruption,
     LoadBaseline,
     MissingImage,
@@ -22,7 +23,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy
-from swarmdrill._internal.judge.proof import MissingProof
+from swarmdrill._internal.judge.policy import Policy
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.members.upgrade import LEADERLESS_SECONDS
@@ -36,7 +37,7 @@ QUORUM_LOSS_SECONDS = 10  # a leader steps down after ten ticks without a quorum
 class UpgradePlan:
     request: UpgradeRequest
     swarm_size: SwarmSize
-    swarm_copy: SwarmCopy | None = field(default=None, repr=False)  # the user's swarm, if restored from a backup
+    is_swarm_copy: bool = False  # whether the lab restores the user's swarm from a backup
 
 
 @dataclass(frozen=True)
@@ -57,7 +58,7 @@ class ComparisonResult:
 
     is_complete: bool = False
     unbalanced_services: Sequence[str] = ()
-    checkpoint: Checkpoint | None = None
+    checkpoint_count: int = 0  # how many checkpoints there were at its end
 
 
 class StopCause(StrEnum):
@@ -113,6 +114,14 @@ class Ending:
     early_end_reason: Message = NO_MESSAGE  # why --depth=full ended early
 
 
+@dataclass(frozen=True)
+class SessionEnd:
+    """The end of the pytest session that ran the lab."""
+
+    status: ExitStatus
+    first_error: Message = NO_MESSAGE
+
+
 @dataclass
 class UpgradeNotes:
     not_covered: list[Message] = field(default_factory=list)
@@ -122,7 +131,7 @@ class UpgradeNotes:
     assumptions: list[Message] = field(default_factory=list)  # besides those about `missing_images`
     step_failures: dict[int, Sequence[Reason]] = field(default_factory=dict)  # the failed checks, by step number
     runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
-    missing_proof: Sequence[MissingProof] = ()
+    restore_ends: dict[int, int] = field(default_factory=dict)  # the count of checkpoints, by a rollback's number
     left_data: LeftData = field(default_factory=LeftData)
     tasks: TaskComparison | None = None
     drill_name: str = ""
@@ -135,11 +144,19 @@ class UpgradeNotes:
     incidents: list[Incident] = field(default_factory=list)
     has_built_in_rollback: bool = False  # whether the rollback does without a restore of the user's
     rejoined_workers: Sequence[str] = ()  # those with a new node id, which the pre-upgrade backup does not have
+    # See `UpgradeOutcome` for these four.
+    state_backup: Sequence[DrillCommand] = ()
+    package_backup: Sequence[DrillCommand] = ()
+    rebooted: Sequence[str] | None = None
+    reboot_required: Sequence[str] = ()
 
 
 @dataclass
 class UpgradeResults:
-    """The result of each stage, stored as soon as it is known so that it survives a lab failure."""
+    """The result of each stage, stored as soon as it is known so that it survives a lab failure.
+
+    This is all the evidence for the decision. `recording` saves it, so a field must not hold a secret.
+    """
 
     plan: UpgradePlan
     speed: LabSpeed = LabSpeed()
@@ -153,6 +170,12 @@ class UpgradeResults:
     notes: UpgradeNotes = field(default_factory=UpgradeNotes)  # any stage can add to these
     ending: Ending = Ending()
     stop: Stop | None = None  # the failure after which the rehearsal did not go on
+    session: SessionEnd | None = None  # None while it runs
+
+    @property
+    def upgrade_checkpoints(self) -> Sequence[Checkpoint]:
+        """The checkpoints up to the final comparison; empty without one. Later ones belong to the rollbacks."""
+        return self.notes.checkpoints[: self.comparison.checkpoint_count]
 
     def lost_quorum(self, step: UpgradeStep) -> bool:
         """Whether a step that stopped only a minority of the managers left the swarm unmanageable for too long."""
@@ -171,4 +194,6 @@ class UpgradeJob:
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]
     results: UpgradeResults
+    policy: Policy
     as_host: bool = False  # publish every port in host mode
+    swarm_copy: SwarmCopy | None = field(default=None, repr=False)  # the user's swarm, if restored from a backup

@@ -20,7 +20,9 @@ RESTART_LOSS_ADVICE = message(
 class LeftData:
     """The first time that each service was seen away from each copy of its data."""
 
-    failures: dict[tuple[str, str, str], Message] = field(default_factory=dict)  # by service, store and machine
+    failures: dict[str, Message] = field(default_factory=dict)  # by service, machine and store
+    services: set[str] = field(default_factory=set)
+    machines: set[str] = field(default_factory=set)  # those that hold the data
     exclusions: set[str] = field(default_factory=set)  # the settings that would exclude the unlisted ones
 
     def observe(
@@ -46,7 +48,9 @@ class LeftData:
                     when=when,
                     nodes=sorted(nodes),
                 )
-                self.failures.setdefault((service, store.name, machine), text)
+                self.services.add(service)
+                self.machines.add(machine)
+                self.failures.setdefault(f"{service} {machine} {store.name}", text)
                 if not store.is_listed:
                     self.exclusions.add(store.exclusion)
 
@@ -57,8 +61,8 @@ class LeftData:
             "deploy.placement.constraints. In production, `docker service ps` shows that node; in the lab, it was "
             "{machines:,}. A pinned service is down while its node is upgraded. Replicas with data of their own need "
             "one service each. If the storage is shared, list it under lab.shares instead.",
-            services=sorted({service for service, _, _ in self.failures}),
-            machines=sorted({machine for _, _, machine in self.failures}),
+            services=sorted(self.services),
+            machines=sorted(self.machines),
         )
         return _with_exclusions(advice, self.exclusions)
 

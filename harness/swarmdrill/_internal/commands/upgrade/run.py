@@ -30,7 +30,7 @@ from swarmdrill._internal.commands.upgrade.job import (
 from swarmdrill._internal.commands.upgrade.left_data import advise_on_restart_loss
 from swarmdrill._internal.commands.upgrade.load_baseline import calibrate_load
 from swarmdrill._internal.commands.upgrade.move_plan import Move
-from swarmdrill._internal.commands.upgrade.outcome import Call, UpgradeStep
+from swarmdrill._internal.commands.upgrade.outcome import Call, RollbackMethod, UpgradeStep
 from swarmdrill._internal.commands.upgrade.preflight.checks import run_preflight_checks
 from swarmdrill._internal.commands.upgrade.preflight.sources.lab import (
     read_lab,
@@ -41,6 +41,7 @@ from swarmdrill._internal.commands.upgrade.procedure.nodes import offer_packages
 from swarmdrill._internal.commands.upgrade.procedure.stage import ProcedureStage
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.commands.upgrade.restored import origin
+from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy
 from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback
 from swarmdrill._internal.commands.upgrade.task_moves import TaskMoves
 from swarmdrill._internal.commands.upgrade.watch import SwarmWatch
@@ -50,7 +51,6 @@ from swarmdrill._internal.execution.procedure import StepsProcedure
 from swarmdrill._internal.execution.roles import current_leader, wait_for_leader
 from swarmdrill._internal.judge.attribution import timeout_finding
 from swarmdrill._internal.judge.database_results import list_delays, list_ignored
-from swarmdrill._internal.judge.missing_proof import find_missing_proof_of_rollback
 from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.judge.services import SETTLE_SECONDS
 from swarmdrill._internal.judge.volatile import VERSION_SPECIFIC_FIELDS
@@ -63,7 +63,6 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
 from swarmdrill._internal.pipeline.deploy import deploy_workload
 from swarmdrill._internal.pipeline.monitoring.monitor import REQUEST_TIMEOUT_SECONDS
-from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.pipeline.restore_stage import RestorePoint
 from swarmdrill._internal.preflight.share_checks import describe_storage
@@ -77,7 +76,13 @@ MIN_MANAGERS_TO_INTERRUPT = 3
 _EngineHistory = Mapping[int, Mapping[str, str]]
 
 
-def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Machine, results: UpgradeResults) -> None:
+def rehearse_upgrade(
+    drill_request: DrillRequest,
+    cluster: Cluster,
+    client: Machine,
+    results: UpgradeResults,
+    swarm_copy: SwarmCopy | None,
+) -> None:
     """Run `results.plan`, and store each stage's result in `results`. The lab cannot be reused afterwards.
 
     Raises UsageProblem if the stack or the backup fails before the upgrade, and LabBroken if the lab fails.
@@ -91,7 +96,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     notes.not_covered += _describe_untested_procedure(context)
     notes.assumptions += describe_storage(context.declared, context.cluster)
     notes.assumptions += describe_guessed_roles(context.spec, drill_request.stacks)
-    image_archives = results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
+    image_archives = swarm_copy.image_archives if swarm_copy else ()
     images = ImageTracker(context, notes.missing_images, image_archives)
     engine_by_node = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])  # the original
     installer = DockerInstaller(
@@ -108,7 +113,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         installer.record_runtimes(cluster.machines[0])
         _fetch_engines(installer, request.versions)
         with _attributing_early_timeouts(cluster):
-            deployment = _deploy(installer, results)
+            deployment = _deploy(installer, results, swarm_copy)
             cluster_volumes = _run_preflight(deployment, results)
             images.refresh(cluster.machines)  # a backup that restarts Docker applies a changed daemon.json
             task_moves = TaskMoves.start(context, notes.left_data)
@@ -143,6 +148,7 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
             installer, overload_guard, request.versions[0], results.rollbacks, same_ids, notes.has_built_in_rollback
         )
         rollback_works = _test_last_rollback(rollback_tester, restore_point, results)
+        _note_end_of_restore(results)
         early_end_reason = NO_MESSAGE
         if rollback_works and request.depth is Depth.FULL:
             try:
@@ -164,8 +170,6 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         context.monitor.stop()
         notes.assumptions += context.traffic.assumptions
         notes.assumptions += [*list_delays(notes.checkpoints), *list_ignored(notes.checkpoints)]
-        missing = (each for one in notes.checkpoints for each in find_missing_proof_of_rollback(one))
-        notes.missing_proof = read_proof_rule(context.declared).apply(missing)
 
 
 def _create_context(
@@ -176,7 +180,7 @@ def _create_context(
         drill = copy(drill)
         drill.spec = drill.spec.model_copy(update={"judge": drill.spec.judge.model_copy(update={"ids": "same"})})
     drill_request = replace(drill_request, drill=drill)
-    has_own_backup = restores_state(drill.spec) and not drill.is_generated and not results.plan.swarm_copy
+    has_own_backup = restores_state(drill.spec) and not drill.is_generated and not results.plan.is_swarm_copy
     load_server = find_load_server(drill) if has_own_backup else None
     ignored_fields = [*VERSION_SPECIFIC_FIELDS, *(load_server.ignored_fields if load_server else ())]
     context = DrillContext.create(drill_request, cluster, client, ignored_fields)
@@ -232,9 +236,9 @@ def _attributing_early_timeouts(cluster: Cluster) -> Iterator[None]:
         raise UsageProblem(text) from None
 
 
-def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
-    """Deploy the workload, after restoring the user's own swarm if the plan has a backup of it (`swarm_copy`)."""
-    context, swarm_copy = installer.context, results.plan.swarm_copy
+def _deploy(installer: DockerInstaller, results: UpgradeResults, swarm_copy: SwarmCopy | None) -> Deployment:
+    """Deploy the workload, after restoring the user's own swarm if there is a backup of it (`swarm_copy`)."""
+    context = installer.context
     if swarm_copy:
         on_failures = partial(require_excused, context, results)
         results.notes.not_covered += origin.restore_swarm_copy(swarm_copy, installer, on_failures)
@@ -256,7 +260,7 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
 def _run_preflight(deployment: Deployment, results: UpgradeResults) -> Sequence[str]:
     """Check the deployed swarm, and return the names of its cluster volumes."""
     facts = read_lab(deployment.context.cluster)
-    if results.plan.swarm_copy:  # the backup itself was checked before the lab booted
+    if results.plan.is_swarm_copy:  # the backup itself was checked before the lab booted
         origin.require_overlay_traffic(deployment.baseline)
     else:
         facts = with_shared_storage(facts, deployment.context.declared)
@@ -474,8 +478,7 @@ def _compare_with_baseline(
     except ConditionNotMet as problem:
         text = message("the swarm's objects cannot be read: {why}", why=summarize_error(problem))
         results.changes += [timeout_finding(text)]
-    checkpoints = results.notes.checkpoints  # each wait for the checks appends its last observation
-    return ComparisonResult(is_complete, unbalanced, checkpoint=checkpoints[-1] if checkpoints else None)
+    return ComparisonResult(is_complete, unbalanced, checkpoint_count=len(results.notes.checkpoints))
 
 
 @contextmanager
@@ -509,6 +512,13 @@ def _test_last_rollback(tester: RollbackTester, restore_point: RestorePoint, res
     return tester.test_rollback(len(results.steps), restore_point)
 
 
+def _note_end_of_restore(results: UpgradeResults) -> None:
+    """Record which checkpoint shows the swarm that the latest rollback has restored, if it did restore one."""
+    rollback = results.rollbacks[-1]
+    if rollback.way is RollbackMethod.BACKUP and rollback.works:
+        results.notes.restore_ends[len(results.rollbacks)] = len(results.notes.checkpoints)
+
+
 def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults) -> None:
     """Test interruptions and each step's rollbacks, and stop at the first failure. The outcomes go into `results`."""
     installer = rollback_tester.installer
@@ -520,9 +530,10 @@ def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHis
             last_step_by_engines[tuple(engine_by_node.values())] = number
     step_numbers = sorted(last_step_by_engines.values())
     for number in step_numbers:
-        is_last_step = number >= len(results.steps)  # the caller has already tested its rollback
-        if not is_last_step and not rollback_tester.upgrade_and_test_rollback(number, engine_history[number]):
-            return
+        if number < len(results.steps):  # the caller has already tested the last step's rollback
+            if not rollback_tester.upgrade_and_test_rollback(number, engine_history[number]):
+                return
+            _note_end_of_restore(results)
     _test_interruptions(rollback_tester.installer, rollback_tester.overload_guard, results)
     if any(each.problem for each in results.interruptions):
         return

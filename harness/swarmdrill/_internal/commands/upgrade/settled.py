@@ -23,6 +23,6 @@ def is_settled(check: Check, results: UpgradeResults) -> bool:
     if check.id in _TASK_LIMIT_RULES:
         changes = notes.tasks.changes if notes.tasks else ()
         return any(change.subject == "open files" and services.issubset(change.services) for change in changes)
-    if check.id in _RESTART_RULES and not results.plan.swarm_copy:  # a copy may run stand-ins for the images
+    if check.id in _RESTART_RULES and not results.plan.is_swarm_copy:  # a copy may run stand-ins for the images
         return results.comparison.is_complete and services.issubset(seen.service for seen in notes.downtime)
     return False

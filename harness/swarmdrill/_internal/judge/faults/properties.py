@@ -14,16 +14,15 @@ from swarmdrill._internal.base.messages import Message, from_stored_text, join_m
 from swarmdrill._internal.judge.causes import ReasonGroup, arrange_findings
 from swarmdrill._internal.judge.checks import Assessment
 from swarmdrill._internal.judge.consequences import DATA_LOSSES
-from swarmdrill._internal.judge.coverage import find_unlisted_damage, find_unproven_data
 from swarmdrill._internal.judge.data_model import DataBaseline
-from swarmdrill._internal.judge.data_warnings import find_data_warnings
 from swarmdrill._internal.judge.failing_tasks import MISSING_IMAGE_ADVICE, TASK_ADVICE, TaskState
 from swarmdrill._internal.judge.faults import runs
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
-from swarmdrill._internal.judge.partial_losses import find_partial_losses
+from swarmdrill._internal.judge.findings import list_later_findings
+from swarmdrill._internal.judge.policy import STRICT, Policy
 from swarmdrill._internal.judge.proof import MissingProof
-from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, without_warnings
+from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, Severity, without_warnings
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.symptoms import Symptom, find_diagnosis
 from swarmdrill._internal.judge.weighing import weigh
@@ -291,7 +290,7 @@ def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
     return JudgedTrial(trial, results, tuple(dict.fromkeys(doubts)))
 
 
-def judge_faults(recording: FaultRecording, accepted_losses: Collection[str] = ()) -> FaultJudgement:
+def judge_faults(recording: FaultRecording, policy: Policy = STRICT) -> FaultJudgement:
     """Judge every trial, and the backups and restores without a fault that they rely on."""
     # A failure of the first backups ends the drill. If the recording has doubts, the lab may be at fault: ignore it.
     first_backups = () if recording.doubts else recording.first_backups
@@ -307,16 +306,14 @@ def judge_faults(recording: FaultRecording, accepted_losses: Collection[str] = (
     if after_faults.status is CheckStatus.VIOLATED:
         failures += _blame_failed_final_restore(recording, trials, before_faults, after_faults)
     checkpoints = recording.final_contents
-    unproven = tuple(each.subject for each in find_unproven_data(checkpoints))
+    later_findings = list_later_findings(checkpoints, policy)
+    unproven = tuple(finding.subject for finding in later_findings if finding.cause is Cause.DATA_NOT_PROVEN)
     not_exercised = tuple(_list_unexercised_data(checkpoints))
-    losses = find_partial_losses(checkpoints, accepted_losses)
     if after_faults == _HOLDS:  # otherwise a failure says more, or the lab is in doubt
-        failures += without_warnings(losses)
-    accepted = [loss for loss in losses if loss.allowed]
+        failures += without_warnings(later_findings)
+    later_warnings = [finding for finding in later_findings if finding.severity is Severity.WARNING]
     warnings = (
-        *find_unlisted_damage(checkpoints),
-        *find_data_warnings(checkpoints),
-        *accepted,
+        *(warning for warning in later_warnings if warning.cause is not Cause.DATA_NOT_PROVEN),
         *_list_start_warnings(recording),
         *(finding.as_reason() for finding in recording.findings),
     )
