@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
+from fakes.real_backup_evidence import restored
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
-from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.history.records import StoreSize, Unit
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 from swarmdrill._internal.request.stacks.images import ImageSources, Source
@@ -51,11 +51,12 @@ def read_verdicts(*options: str) -> tuple[int, dict[str, str]]:
 
 
 class NightlyJob:
-    """A project in `directory`. Its lab reports `judgement`, and opens every file but the one named `unopened`."""
+    """A project in `directory`. Its lab reports `evidence`, and opens every file but the one named `unopened`."""
 
     def __init__(self, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.judgement = Judgement()
+        self.evidence = restored()
         self.unopened = ""
+        self.files = 5
         self.restores = 0
         monkeypatch.chdir(directory)
         Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
@@ -80,7 +81,7 @@ class NightlyJob:
 
     def _restore(self, job: Any, *_: object) -> ExitStatus:
         self.restores += 1
-        sizes = [StoreSize("app_uploads", Unit.FILES, 5), StoreSize("app_uploads", Unit.BYTES, 700)]
+        sizes = [StoreSize("app_uploads", Unit.FILES, self.files), StoreSize("app_uploads", Unit.BYTES, 700)]
         unopened = frozenset(file.path for file in job.request.watched_files if file.name == self.unopened)
-        job.results.append(RealBackupOutcome(self.judgement, restore_seconds=3, sizes=sizes, unopened_files=unopened))
+        job.results.append(RealBackupOutcome(self.evidence, restore_seconds=3, sizes=sizes, unopened_files=unopened))
         return ExitStatus.GOOD

@@ -2,6 +2,7 @@
 
 import json
 import os
+import stat
 import time
 
 import pytest
@@ -74,7 +75,7 @@ FILES = {
 }
 
 
-def verify(product, drill):
+def verify(product, drill, whiteouts=()):
     """Return the exit code and the result, after checking that the backup is unchanged."""
     backup, reports = product.tmp_path / "a backup, copied", product.tmp_path / "reports"
     for name, (content, days) in FILES.items():
@@ -83,6 +84,8 @@ def verify(product, drill):
         file.chmod(0o444)
         os.utime(file, (LAST_NIGHT - days * 86400,) * 2)
     (backup / "manager1/srv/backup/latest").hardlink_to(backup / "manager1/srv/backup/nights/count-2")
+    for name in whiteouts:
+        os.mknod(backup / name, stat.S_IFCHR, 0)
     (product.tmp_path / "compose.yaml").write_text(STACK)
     (drill_file := product.tmp_path / "drill.yaml").write_text(yaml.safe_dump(drill))
     before = fingerprint_tree(backup)
@@ -112,3 +115,15 @@ def test_restore_that_moves_the_directory_is_repeated_on_a_copy(product):
     status, result = verify(product, DRILL | {"restore": restore})
     assert (status, result["findings"]) == (0, [])
     assert "repeated on a copy" in json.dumps(result["notes"])
+
+
+@pytest.mark.nightly
+def test_backup_with_whiteouts_restores(product):
+    """A copy of Docker's data root has one for each file that an image's layer deletes."""
+    run = f"""set -ex
+cp -a /srv/backup/nights /var/lib/docker/restored
+test -c /var/lib/docker/restored/deleted
+cp -p /var/lib/docker/restored/count-2 {ORDERS}/count
+"""
+    status, result = verify(product, DRILL | {"restore": [{"run": run}]}, ["manager1/srv/backup/nights/deleted"])
+    assert (status, result["findings"]) == (0, [])

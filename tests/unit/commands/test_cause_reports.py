@@ -11,7 +11,6 @@ from fakes.drilled.upgrades import MOVES, VERSIONS, decide_outcome, step, succes
 from fakes.fault_trials import GOOD_BACKUP, HARMLESS_FAILED_BACKUP, STOPPED, recording, trial
 from nightly.faults.cases import load_cases
 from swarmdrill._internal.base.messages import quoted
-from swarmdrill._internal.cli.verify.verify_in_lab import _with_lab_results
 from swarmdrill._internal.commands.certify.certificate.answers import disaster_result
 from swarmdrill._internal.commands.certify.certificate.document import DisasterResult
 from swarmdrill._internal.commands.certify.certificate.faults import list_results
@@ -20,8 +19,11 @@ from swarmdrill._internal.commands.upgrade.report import answer as upgrade_repor
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.commands.verify import report as state_report
 from swarmdrill._internal.commands.verify.drill.privacy import Concealer
-from swarmdrill._internal.commands.verify.drill.report import DrillVerification, as_result, with_findings
+from swarmdrill._internal.commands.verify.drill.report import DrillVerification, as_result, with_judgement
+from swarmdrill._internal.commands.verify.drill.verdict import Judgement
+from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
+from swarmdrill._internal.commands.verify.state_verdict import with_lab_results
 from swarmdrill._internal.judge.causes import arrange_findings
 from swarmdrill._internal.judge.checks import check_leader
 from swarmdrill._internal.judge.expectation_model import Expectations, ExpectedService
@@ -93,7 +95,9 @@ def upgrade(checkpoint):
 def verify_drill(checkpoint):
     failures = replace(checkpoint, checks=("check_probes", "check_expected_services")).assess().failures
     concealed = Concealer(["db", "api", "page"]).conceal_record(failures)
-    result = with_findings(DrillVerification(issued=datetime.now(UTC), backup=""), concealed)
+    result = with_judgement(
+        DrillVerification(issued=datetime.now(UTC), backup=""), Judgement(BackupVerdict.UNKNOWN, concealed)
+    )
     return as_result(result, Path()).format().splitlines()
 
 
@@ -159,7 +163,7 @@ def test_verify_leads_with_the_cause():
     restored = RestoredBackup(VerifyJob(SimpleNamespace(members=())), SimpleNamespace(managers=()))
     restored.findings += [Reason(Cause.SWARM_UNUSABLE, quoted("no task")), Reason(Cause.NODES_LOST, quoted("down"))]
     offline = state_report.Verification(state_report.BackupVerdict.GOOD, True, datetime.now(UTC), "")
-    assert state_report.as_result(_with_lab_results(offline, restored)).format().splitlines()[-3:] == [
+    assert state_report.as_result(with_lab_results(offline, restored)).format().splitlines()[-3:] == [
         "  Fail  down",
         "  Also  likely consequence: no task",
         f"  Fix   {Cause.NODES_LOST.advice}",

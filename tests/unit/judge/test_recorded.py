@@ -22,7 +22,7 @@ from nightly.sabotage.running import FIXTURES
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.commands.upgrade import comparison
-from swarmdrill._internal.commands.verify.drill.verdict import REAL_BACKUP_CHECKS
+from swarmdrill._internal.commands.verify.drill.checks import REAL_BACKUP_CHECKS
 from swarmdrill._internal.explain.advice.diagnosis import add_advice
 from swarmdrill._internal.judge.attribution import DockerFailure, LabHealth
 from swarmdrill._internal.judge.causes import arrange_findings

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.lab.machines.ssh import MachineUnreachable
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
@@ -30,7 +31,7 @@ _WAIT = """for _ in $(seq 100); do
     done
     sleep 0.2
 done"""
-_SETUP_SECONDS = 20
+_SETUP_SECONDS = 60
 _RETRY_SECONDS = 1
 
 
@@ -46,11 +47,17 @@ class Question:
 
 @contextmanager
 def wrapping_docker(
-    cluster: Cluster, machines: Sequence[Machine], answer: Callable[[Question], str], *, supplies_images: bool
+    cluster: Cluster,
+    machines: Sequence[Machine],
+    answer: Callable[[Question], str],
+    *,
+    supplies_images: bool,
+    may_skip: bool = False,
 ) -> Iterator[None]:
     """Answer the wrapper on each machine that can be reached. At the end, raise the first error of `answer`.
 
     A stack is deployed as `answer` returns it, and not at all after an error, which the step may well ignore.
+    Raises LabBroken if the wrapper cannot be installed, unless `may_skip` allows for a fault such as a full disk.
     """
     script = _SCRIPT.read_text(encoding="utf-8").replace("@SUPPLIES_IMAGES@", "yes" if supplies_images else "")
     has_ended, lock, errors = threading.Event(), threading.Lock(), list[Exception]()
@@ -70,7 +77,13 @@ def wrapping_docker(
             except LabBroken:  # a step may reboot the machine
                 has_ended.wait(_RETRY_SECONDS)
 
-    wrappers = cluster.on_each(lambda machine: _run_if_reachable(machine, _INSTALL, script), machines)
+    def run_if_possible(machine: Machine, command: str, stdin: str = "") -> str:
+        # A fault or an earlier step may have shut the machine down, which other checks report.
+        with suppress(LabBroken if may_skip else MachineUnreachable):
+            return machine.shell.quietly(command, stdin, timeout=_SETUP_SECONDS).strip()
+        return ""
+
+    wrappers = cluster.on_each(lambda machine: run_if_possible(machine, _INSTALL, script), machines)
     wrapped = [machine for machine in machines if wrappers[machine.name]]
     for machine in wrapped:
         arguments = (listen, machine, wrappers[machine.name])
@@ -79,15 +92,9 @@ def wrapping_docker(
         yield
     finally:
         has_ended.set()
-    cluster.on_each(lambda machine: _run_if_reachable(machine, _REMOVE), wrapped)
+    cluster.on_each(lambda machine: run_if_possible(machine, _REMOVE), wrapped)
     if errors:
         raise errors[0]
-
-
-def _run_if_reachable(machine: Machine, command: str, stdin: str = "") -> str:
-    with suppress(LabBroken):  # a fault or an earlier step has shut it down, which other checks report
-        return machine.shell.quietly(command, stdin, timeout=_SETUP_SECONDS).strip()
-    return ""
 
 
 def _answer_next(machine: Machine, wrapper: str, answer: Callable[[Question], str]) -> None:

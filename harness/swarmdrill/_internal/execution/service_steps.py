@@ -73,7 +73,7 @@ class ProcedureRunner(StepRunner):
         self, phase: str, step: Step, roles: MachineRoles, failed: Collection[str], only: Sequence[Machine] | None
     ) -> list[StepRun]:
         if step.service is None:
-            adapting = self._adapter.adapting(roles, only) if self._adapter else nullcontext()
+            adapting = self._adapter.adapting(roles, only, phase) if self._adapter else nullcontext()
             with adapting, self._shortener.polling_during_step(roles.cluster):
                 return super()._run_where_possible(phase, step, roles, failed, only)
         name = min(self._resolve_services(step.service))  # the preflight check allows only one match

@@ -38,7 +38,7 @@ class StackAdapter:
         self.images = ImageSupply(drill, known, environment)
         self._drill, self._known = drill, known
 
-    def adapting(self, roles: MachineRoles, only: Sequence[Machine] | None = None) -> AbstractContextManager[None]:
+    def adapting(self, roles: MachineRoles, only: Sequence[Machine] | None, phase: str) -> AbstractContextManager[None]:
         """Adapt the stacks that are deployed during the block. At its end, raise UsageProblem if one was refused.
 
         With `only`, the other nodes are down.
@@ -48,7 +48,9 @@ class StackAdapter:
             return nullcontext()
         machines = [machine for machine in roles.all_machines if only is None or machine in (*only, roles.client)]
         answer = partial(self._answer, roles)
-        return wrapping_docker(roles.cluster, machines, answer, supplies_images=spec.has_unknown_stacks)
+        return wrapping_docker(
+            roles.cluster, machines, answer, supplies_images=spec.has_unknown_stacks, may_skip=phase == "backup"
+        )
 
     def _describe_lab(self, cluster: Cluster) -> LabTraits:
         lab = self._drill.spec.lab

@@ -13,6 +13,7 @@ from types import SimpleNamespace
 import pytest
 
 from fakes.drilled.certified import fake_pytest_main, write_drill
+from fakes.real_backup_evidence import restored
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import launcher
@@ -20,7 +21,6 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.cli.verify import verify_drill
 from swarmdrill._internal.commands.verify.drill import disk_space, request
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
-from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.history.records import Origin, Part, PastRun, StoreSize, Unit
 from swarmdrill._internal.commands.verify.history.store import find_predecessor
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason
@@ -85,10 +85,10 @@ def night(tmp_path, monkeypatch):
             StoreSize("app_attachments", Unit.FILES, files, fingerprints=fingerprints),
             StoreSize("app_attachments", Unit.BYTES, 21 * files if size is None else size),
         ]
-        judgement = Judgement([Reason(Cause.DATA_STALE, message("old"))] if fails else [])
+        evidence = restored([Reason(Cause.DATA_STALE, message("old"))] if fails else [])
 
         def restore(job, *_):
-            job.results.append(RealBackupOutcome(judgement, sizes=sizes))
+            job.results.append(RealBackupOutcome(evidence, sizes=sizes))
             return GOOD
 
         with monkeypatch.context() as patch:

@@ -12,14 +12,12 @@ from pathlib import Path
 import pytest
 
 from fakes.nightly_job import NightlyJob, read_verdicts, write_drill
+from fakes.real_backup_evidence import restored
 from swarmdrill._internal.base.errors import ExitStatus
-from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify.certificate import listing
-from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.history import starts, store
-from swarmdrill._internal.judge.proof import MissingProof, Ruling
 from swarmdrill._internal.reports import signature
 
 GOOD, FAILED, BAD_REQUEST = ExitStatus.GOOD, ExitStatus.FAILED, ExitStatus.BAD_REQUEST
@@ -109,11 +107,12 @@ class TestRunWithoutVerdict:
         assert read_verdicts(*options) == expected
 
 
-@pytest.mark.parametrize("ruling", [Ruling.REFUSED, Ruling.ACCEPTED])
-def test_empty_archive_fails_even_if_its_store_may_be_unproven(job, ruling):
+@pytest.mark.parametrize("accepted", [[], ["uploads"]])
+def test_empty_archive_fails_even_if_its_store_may_be_unproven(job, accepted):
+    write_drill(data={"accept_unproven": accepted})
     job.run()
     tarfile.open("copy/manager1/uploads.tgz", "w:gz").close()
-    job.judgement = Judgement(missing_proof=[MissingProof("app_uploads", message("it may be new"), ruling=ruling)])
+    job.evidence = restored(unproven=["app_uploads"])
     assert job.run() == FAILED
 
 
@@ -236,7 +235,7 @@ def test_check_warns_of_a_restore_script_that_is_not_carried(job, capsys, carry)
 
 @pytest.mark.parametrize(("doubts", "verdict"), [([], "✓ the restore succeeded"), (["Lost"], "? no verdict")])
 def test_quiet_prints_the_verdict_once_with_the_name(job, capsys, doubts, verdict):
-    job.judgement = Judgement(unknown_causes=doubts)
+    job.evidence = restored(doubts=doubts)
     job.run("--quiet")
     first, *rows = capsys.readouterr().out.splitlines()
     assert first == f"{verdict}: shop"
@@ -304,10 +303,8 @@ class TestPageOfTheYear:
 
 
 def test_metrics_have_each_stores_size_and_count_accepted_data(job):
-    accepted = MissingProof(
-        "app_uploads", message("It has rows, but so can a new installation"), ruling=Ruling.ACCEPTED
-    )
-    job.judgement = Judgement(missing_proof=[accepted])
+    write_drill(data={"accept_unproven": ["uploads"]})
+    job.evidence = restored(unproven=["app_uploads"])
     assert job.run() == GOOD
     metrics = Path("verify.prom").read_text()
     assert 'swarmdrill_verify_store_files{file="verify.prom",store="app_uploads"} 5.0' in metrics

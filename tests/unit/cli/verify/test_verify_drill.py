@@ -10,13 +10,13 @@ from types import SimpleNamespace
 
 import pytest
 
+from fakes.real_backup_evidence import restored
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.verify.drill import disk_space, request
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
-from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 from swarmdrill._internal.request.stacks.images import Source
@@ -35,7 +35,7 @@ class FakeLab:
     """Replaces `launcher.run_job`: records the `request` and `settings` that it gets, and reports `outcome`."""
 
     def __init__(self):
-        self.outcome = RealBackupOutcome(restore_seconds=12.0)
+        self.outcome = RealBackupOutcome(restored(), restore_seconds=12.0)
         self.request = None
         self.settings = None
 
@@ -128,7 +128,7 @@ def test_result_says_when_the_labs_nginx_replaces_the_official_image(monkeypatch
 def test_only_a_good_backup_has_a_time_at_which_every_check_passed(lab, capsys, unknown_causes, is_good):
     lab.outcome.recovery_seconds = 17.0
     # There are no findings, so the backup is good unless something makes the verdict unknown.
-    lab.outcome.judgement = Judgement([], unknown_causes)
+    lab.outcome.evidence = restored(doubts=unknown_causes)
     verify("backup")
     printed = capsys.readouterr().out
     assert "the restore steps took 12 s" in printed
@@ -137,15 +137,14 @@ def test_only_a_good_backup_has_a_time_at_which_every_check_passed(lab, capsys, 
 
 
 @pytest.mark.parametrize(
-    ("judgement", "status", "verdict"),
+    ("evidence", "status", "verdict"),
     [
-        # A `Judgement` takes the findings against the backup, and then the causes of an unknown verdict.
-        pytest.param(Judgement([Reason(Cause.DATA_EMPTY, message("empty"))]), ExitStatus.FAILED, "failed", id="failed"),
-        pytest.param(Judgement([], [message("lab")]), ExitStatus.LAB_BROKE, "unknown", id="unknown"),
+        pytest.param(restored([Reason(Cause.DATA_EMPTY, message("empty"))]), ExitStatus.FAILED, "failed", id="failed"),
+        pytest.param(restored(doubts=[message("lab")]), ExitStatus.LAB_BROKE, "unknown", id="unknown"),
     ],
 )
-def test_verdict_decides_exit_code_and_metrics(lab, judgement, status, verdict):
-    lab.outcome.judgement = judgement
+def test_verdict_decides_exit_code_and_metrics(lab, evidence, status, verdict):
+    lab.outcome.evidence = evidence
     assert verify("backup") == status
     assert f'verdict="{verdict}"}} 1.0' in Path("metrics.prom").read_text()
 

@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set
+from swarmdrill._internal.backup.inspector.file_verdict import is_only_unread, judge_files
 from swarmdrill._internal.backup.inspector.findings import Finding, Weight
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect, read_changes, state_at
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
@@ -17,10 +18,8 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.verify import formatting, unlock
-from swarmdrill._internal.cli.verify.exit_rule import judge_files
 from swarmdrill._internal.cli.verify.flags import InspectOptions
 from swarmdrill._internal.cli.verify.reading import (
-    is_only_unread,
     read_backup_arguments,
 )
 

@@ -8,7 +8,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
-from swarmdrill._internal.backup.inspector.formats import UnsupportedFormat
 from swarmdrill._internal.backup.inspector.latest import find_newer_namesakes, scan_latest
 from swarmdrill._internal.backup.inspector.results import ScanResult, UnreadableBackup
 from swarmdrill._internal.backup.inspector.selection import skip_spare_copies, skip_worker_backups
@@ -24,11 +23,6 @@ class ReadBackups(NamedTuple):
     state_directories: list[StateFiles]
     errors: list[UsageProblem]
     newer_archives: list[str]  # skipped by `--latest`, although they may be failed backups
-
-
-def is_only_unread(errors: Sequence[UsageProblem]) -> bool:
-    """Whether there are errors, but none shows that a backup is bad. There is then no verdict."""
-    return bool(errors) and all(isinstance(each, UnsupportedFormat) for each in errors)
 
 
 def format_exclude_option(state: StateFiles) -> str:

@@ -5,16 +5,16 @@ from dataclasses import replace
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
-from swarmdrill._internal.base.messages import Message, message, summarize_error
+from swarmdrill._internal.base.messages import message, summarize_error
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.certify.drill_settings import reject_sharding
 from swarmdrill._internal.cli.verify import unlock
 from swarmdrill._internal.cli.verify.flags import VerifyOptions
 from swarmdrill._internal.commands.verify.plan import RestorePlan, overlaps_lab_networks, uncommitted_object_ids
-from swarmdrill._internal.commands.verify.report import BackupVerdict, Verification
+from swarmdrill._internal.commands.verify.report import Verification
 from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
-from swarmdrill._internal.judge.causes import pair_with_causes
+from swarmdrill._internal.commands.verify.state_verdict import with_doubts, with_lab_results
 from swarmdrill._internal.judge.recording import write_recordings
 from swarmdrill._internal.lab.machines import daemon_json, subnets
 from swarmdrill._internal.pipeline.job import Job
@@ -33,7 +33,7 @@ def restore(
         run_settings = lab_settings(settings, plan, offline_result.engine)
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))
-        return _with_unknown_verdict(offline_result, [why]), ExitStatus.LAB_BROKE
+        return with_doubts(offline_result, [why]), ExitStatus.LAB_BROKE
     config_notes = daemon_json.load_daemon_config(run_settings).dropped_keys_message  # keys that the lab ignores
     offline_result = replace(offline_result, notes=(*offline_result.notes, *config_notes))
     keys_by_address = {each.address: unlock.find_matching_key(key_text, each.files) for each in plan.members}
@@ -47,10 +47,10 @@ def restore(
     if job.results:
         lab_result = job.results[0]
         observations = write_recordings(settings.reports_dir, [lab_result.recording])
-        result = _with_lab_results(replace(offline_result, observations=observations), lab_result)
+        result = with_lab_results(replace(offline_result, observations=observations), lab_result)
     looks_like_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
     if not job.results or job.errors or not looks_like_verdict:  # a bad backup is a result, and no error
-        result = _with_unknown_verdict(result, [launcher.explain_missing_result(job, run_settings)])
+        result = with_doubts(result, [launcher.explain_missing_result(job, run_settings)])
         return result, ExitStatus.LAB_BROKE if looks_like_verdict else status
     return result, result.verdict.exit_status
 
@@ -64,36 +64,6 @@ def find_image_archives(path: Path | None) -> tuple[Path, ...]:
         raise UsageProblem(message("--images {directory}: no image archives found", directory=path))
     require_loadable(images)
     return images
-
-
-def _with_unknown_verdict(result: Verification, reasons: Sequence[Message]) -> Verification:
-    problems = (*result.problems, *reasons)
-    causes = (*result.unknown_causes, *reasons)
-    verdict = BackupVerdict.from_findings((), unknown_causes=reasons)  # UNKNOWN
-    return replace(result, verdict=verdict, problems=problems, unknown_causes=causes)
-
-
-def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) -> Verification:
-    """Add the lab's result to the offline one. A packet that escaped from the lab makes the verdict unknown."""
-    attempted_addresses = {address for addresses in lab_result.traffic.attempted.values() for address in addresses}
-    result = replace(
-        offline_result,
-        verdict=BackupVerdict.from_findings(lab_result.findings) if offline_result.good else offline_result.verdict,
-        offline=False,
-        problems=(*offline_result.problems, *lab_result.problems),
-        notes=(*offline_result.notes, *lab_result.notes),
-        objects=tuple(lab_result.objects),
-        not_checked=tuple(lab_result.not_checked),
-        consequences=tuple(each.text for each, cause in pair_with_causes(lab_result.findings) if cause),
-        advice=lab_result.advice,
-        tried=tuple(sorted(attempted_addresses)),  # outside addresses that the machines tried to reach
-        passed=sum(map(len, lab_result.traffic.leaked.values())),  # how many of those were not blocked
-    )
-    leaks = [
-        message("the lab broke: packets escaped from {machine} to {addresses:,}", machine=machine, addresses=addresses)
-        for machine, addresses in lab_result.traffic.leaked.items()
-    ]
-    return _with_unknown_verdict(result, leaks) if leaks else result
 
 
 def lab_settings(settings: Settings, plan: RestorePlan, engine: str) -> Settings:

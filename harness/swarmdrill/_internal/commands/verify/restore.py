@@ -19,7 +19,13 @@ from swarmdrill._internal.commands.verify.images import LabImages, image_name, l
 from swarmdrill._internal.commands.verify.isolation import OutboundTraffic, isolate, read_outbound_traffic
 from swarmdrill._internal.commands.verify.packing import repack_state
 from swarmdrill._internal.commands.verify.plan import BackedUpManager, RestorePlan
-from swarmdrill._internal.commands.verify.report import RequirementKind, RestoredAs, RestoredObject, UnmetRequirement
+from swarmdrill._internal.commands.verify.report import (
+    BackupVerdict,
+    RequirementKind,
+    RestoredAs,
+    RestoredObject,
+    UnmetRequirement,
+)
 from swarmdrill._internal.commands.verify.service_startup import ServiceStartup, find_startup_blockers
 from swarmdrill._internal.execution.health import read_drill_health
 from swarmdrill._internal.execution.roles import working_manager
@@ -69,6 +75,10 @@ class RestoredBackup:
         self.traffic = OutboundTraffic(attempted={}, leaked={})  # the restored swarm's traffic to the outside
         self.not_checked: list[NotChecked] = []
         self.recording = ""  # the serialized observation, from which the checks can be replayed
+
+    @property
+    def verdict(self) -> BackupVerdict:
+        return BackupVerdict.from_findings(self.findings)
 
     @property
     def problems(self) -> list[Message]:

@@ -3,7 +3,6 @@
 import pytest
 
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pytestplugin.jobs.channel import required_job
@@ -22,5 +21,5 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     job.results.append(restored)  # before the run, so that the findings so far survive a lab failure
     restored.run()
     findings = [Finding(reason.text, reason.id, reason.machine) for reason in restored.findings]
-    status = BackupVerdict.from_findings(restored.findings).exit_status
+    status = restored.verdict.exit_status
     Result(status, "", findings, advice=[*restored.advice.values()]).raise_unless_passed()

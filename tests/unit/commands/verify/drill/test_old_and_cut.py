@@ -17,13 +17,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from fakes.real_backup_evidence import restored
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, quoted
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.verify.drill import disk_space, request, states
+from swarmdrill._internal.commands.verify.drill.checks import check_steps
 from swarmdrill._internal.commands.verify.drill.run import RealBackupOutcome
-from swarmdrill._internal.commands.verify.drill.verdict import Judgement, check_steps
 from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 from swarmdrill._internal.request.stacks.images import Source
@@ -62,7 +63,7 @@ def verify(tmp_path, monkeypatch):
             step = job.request.drill.spec.restore[-1]
             run = StepRun("restore", "worker1", step, CommandExit(0, NO_MESSAGE, output), 0, 1)
             unopened_files = frozenset(each.path for each in job.request.watched_files if str(each.path) in unopened)
-            job.results.append(RealBackupOutcome(Judgement([*check_steps([run])]), unopened_files=unopened_files))
+            job.results.append(RealBackupOutcome(restored(check_steps([run])), unopened_files=unopened_files))
             return ExitStatus.GOOD
 
         if output != CUT_DUMP_OUTPUT:

@@ -16,6 +16,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from fakes.real_backup_evidence import restored
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
@@ -68,7 +69,7 @@ class Case:
             self.labs += 1
             unopened = frozenset(file.path for file in job.request.watched_files if opens not in file.name)
             job.results.append(
-                RealBackupOutcome(unopened_files=unopened, query_times={"newest order": NOW - 11 * HOUR})
+                RealBackupOutcome(restored(), unopened_files=unopened, query_times={"newest order": NOW - 11 * HOUR})
             )
             return ExitStatus.GOOD
 

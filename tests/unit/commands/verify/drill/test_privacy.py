@@ -10,6 +10,7 @@ from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message, quoted
 from swarmdrill._internal.commands.verify.drill import run
 from swarmdrill._internal.commands.verify.drill.privacy import Concealer, PrivateLog, paraphrase_error
+from swarmdrill._internal.commands.verify.drill.recording import BackupPolicy
 from swarmdrill._internal.judge.attribution import DockerFailure, LabHealth, MachineHealth
 from swarmdrill._internal.judge.observation import Baseline, MachineReport, Member, Observation, ProbeResult, Service
 from swarmdrill._internal.judge.recording import Checkpoint, Recording, read_recordings
@@ -111,9 +112,10 @@ def test_error_text_goes_to_the_private_log_and_not_into_the_outcome(log, monkey
         raise error
 
     outcome = restore_failing_with(fail, log, monkeypatch, tmp_path)
-    assert outcome.judgement.verdict == "unknown"
+    judgement = outcome.evidence.judge(BackupPolicy())
+    assert judgement.verdict == "unknown"
     assert bool(outcome.bad_request) is isinstance(error, UsageProblem)
-    assert "4111" not in repr(outcome)
+    assert "4111" not in repr(outcome) + repr(judgement) + outcome.evidence.dump(BackupPolicy())
     assert "4111" in log.path.read_text()
 
 

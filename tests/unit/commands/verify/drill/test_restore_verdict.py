@@ -12,13 +12,10 @@ import pytest
 
 from nightly.real_backups.cases import RECORDINGS, read_cases
 from swarmdrill._internal.base.messages import NO_MESSAGE, message
+from swarmdrill._internal.commands.verify.drill.checks import REAL_BACKUP_CHECKS, check_steps, list_absent_nodes
+from swarmdrill._internal.commands.verify.drill.recording import BackupPolicy, BackupRecording, read_backup_recordings
 from swarmdrill._internal.commands.verify.drill.report import DrillVerification, as_result
-from swarmdrill._internal.commands.verify.drill.verdict import (
-    REAL_BACKUP_CHECKS,
-    check_steps,
-    judge_restore,
-    list_absent_nodes,
-)
+from swarmdrill._internal.commands.verify.drill.verdict import judge_backup
 from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.judge.attribution import LabHealth
 from swarmdrill._internal.judge.checks import check_id
@@ -31,7 +28,7 @@ from swarmdrill._internal.judge.expectation_model import (
     VolumeContent,
 )
 from swarmdrill._internal.judge.observation import Baseline, MachineReport, Member, Observation, Service, TaskRun
-from swarmdrill._internal.judge.recording import Checkpoint, Recording, StageFinding, read_recordings
+from swarmdrill._internal.judge.recording import Checkpoint, StageFinding
 from swarmdrill._internal.request.drill_file import Step
 
 TASK = TaskRun(id="t1", slot="1", machine="manager1", seconds=30)  # has run long enough to count as stable
@@ -76,7 +73,7 @@ def judge(
         expectations=replace(expectations, **overrides),
     )
     checkpoint = Checkpoint("restore", Baseline(Observation({})), now, tuple(map(check_id, REAL_BACKUP_CHECKS)))
-    judgement = judge_restore(Recording((checkpoint,), LabHealth(())), limitations=limitations)
+    judgement = judge_backup(BackupRecording((checkpoint,), LabHealth(()), limitations=limitations), BackupPolicy())
     return " ".join([judgement.verdict, *(each.cause for each in judgement.findings)])
 
 
@@ -176,20 +173,21 @@ def test_failed_step_counts_unless_the_lab_may_be_its_cause(output, limitations,
     failure = CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=output)
     run = StepRun("restore", "manager1", Step(run="./restore.sh"), failure, started_at=0, ended_at=1)
     findings = tuple(map(StageFinding.from_reason, check_steps([run])))
-    judgement = judge_restore(Recording((), LabHealth((), servers=server_failures), findings=findings), limitations)
+    recording = BackupRecording((), LabHealth((), servers=server_failures), findings=findings, limitations=limitations)
+    judgement = judge_backup(recording, BackupPolicy())
     assert judgement.verdict == verdict
     assert "4111" not in repr(judgement)
 
 
 def test_verdict_is_unknown_without_an_observation():
-    assert judge_restore(Recording(())).verdict == "unknown"
+    assert judge_backup(BackupRecording(), BackupPolicy()).verdict == "unknown"
 
 
 @pytest.mark.parametrize("file", sorted(RECORDINGS.glob("*.json.gz")), ids=lambda each: each.name)
 def test_recorded_case_gets_its_expected_findings(file):
     recorded_case = read_cases()[file.name.removesuffix(".json.gz")]
-    (recording,) = read_recordings(gzip.decompress(file.read_bytes()))
-    judgement = judge_restore(recording)
+    (recording,) = read_backup_recordings(gzip.decompress(file.read_bytes()))
+    judgement = judge_backup(recording, BackupPolicy())
     findings = [{"id": each.cause.value, "text": each.text} for each in judgement.findings]
     result = {"verdict": judgement.verdict, "findings": findings, "unknown_causes": judgement.unknown_causes}
     assert [*recorded_case.find_problems(result)] == []
@@ -219,7 +217,7 @@ def test_an_assumed_time_zone_stands_beside_the_verdict(assumes_utc, tmp_path):
     query = RestoredQuery("data.queries.0", "db", "manager1", QueryOutcome.MET, assumes_utc=assumes_utc)
     now = Observation({}, expectations=Expectations({}, volumes=(), queries=(query,)))
     checkpoint = Checkpoint("restore", Baseline(Observation({})), now, ())
-    judgement = judge_restore(Recording((checkpoint,), LabHealth(())))
+    judgement = judge_backup(BackupRecording((checkpoint,), LabHealth(())), BackupPolicy())
     result = DrillVerification(issued=0, backup="b", verdict=judgement.verdict, assumptions=judgement.assumptions)
     verdict_line, line_below, *_ = as_result(result, tmp_path).format().splitlines()
     assert verdict_line.startswith("✓")

@@ -116,7 +116,11 @@ def _mount(lab: Lab, part: BackupPart, target: PurePosixPath) -> bool:
         *("--network=none", "--cap-add=SYS_ADMIN", "--cap-add=DAC_READ_SEARCH", "--security-opt=seccomp=unconfined"),
         f"--mount=type=volume,source={container_name(lab, part.machine)},target={_CHANGES},volume-nocopy",
     )
-    answer = _run_helper(lab, part, options, _python("mount-backup", _MOUNT_POINT, _CHANGES, str(target)))
+    command = _python("mount-backup", _MOUNT_POINT, _CHANGES, str(target))
+    answer = _run_helper(lab, part, options, command)
+    if answer == "whiteouts":
+        _require_room(lab, part)
+        answer = _run_helper(lab, part, options, (*command, "--copy"))
     trace.observe(message("mount the backup"), answer, machine=part.machine)
     return answer == "mounted"
 

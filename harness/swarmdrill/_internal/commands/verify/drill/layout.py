@@ -1,9 +1,10 @@
 """Split the user's backup into parts (files or directories), and find where the drill's restore steps expect each."""
 
+import hashlib
 import os
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
 from typing import Literal
 
@@ -27,11 +28,17 @@ class BackupPart:
 
 @dataclass(frozen=True)
 class BackupSize:
-    """The regular files of a backup. `newest_mtime` is the latest modification, in seconds since the epoch."""
+    """The regular files of a backup.
+
+    Args:
+        newest_mtime: the latest modification, in seconds since the epoch.
+        listing: a digest of their paths, sizes and times. It must not be published, since it could confirm a name.
+    """
 
     files: int = 0
     bytes: int = 0
     newest_mtime: float = 0.0
+    listing: int = field(default=0, compare=False, repr=False)
 
 
 def name_machines(node_names: Sequence[str], declared: Mapping[str, NodeSection]) -> dict[str, str]:
@@ -92,14 +99,16 @@ def _node_parts(directory: Path, machine: str, drill: Drill) -> Iterator[BackupP
 
 def measure_backup(*paths: Path) -> BackupSize:
     """Count the files at or below `paths`, without following the links in them. Raises UsageProblem."""
-    file_count = total_bytes = 0
+    file_count = total_bytes = listing = 0
     newest_mtime = 0.0
     seen_inodes: set[tuple[int, int]] = set()
     future_limit = time.time() + CLOCK_SKEW_SECONDS  # later modification times are ignored
     for path in paths:
         try:
-            for status in _stat_files(path) if path.is_dir() else [path.stat()]:
+            for name, status in _stat_files(path) if path.is_dir() else [(str(path), path.stat())]:
                 file_count += 1
+                entry = os.fsencode(f"{status.st_size} {status.st_mtime_ns} {name}")
+                listing += int.from_bytes(hashlib.sha256(entry).digest())  # a sum needs no order
                 inode = (status.st_dev, status.st_ino)
                 if inode not in seen_inodes:  # a file with several hard links adds its size once
                     total_bytes += status.st_size
@@ -109,13 +118,13 @@ def measure_backup(*paths: Path) -> BackupSize:
                     newest_mtime = max(newest_mtime, status.st_mtime)
         except OSError as error:
             raise UsageProblem(message("{file} cannot be read: {why}", file=path, why=error.strerror or "")) from None
-    return BackupSize(file_count, total_bytes, newest_mtime)
+    return BackupSize(file_count, total_bytes, newest_mtime, listing)
 
 
-def _stat_files(directory: Path | os.DirEntry[str]) -> Iterator[os.stat_result]:
+def _stat_files(directory: Path | os.DirEntry[str]) -> Iterator[tuple[str, os.stat_result]]:
     with os.scandir(directory) as entries:
         for entry in entries:
             if entry.is_dir(follow_symlinks=False):
                 yield from _stat_files(entry)
             elif entry.is_file(follow_symlinks=False):
-                yield entry.stat()
+                yield entry.path, entry.stat()

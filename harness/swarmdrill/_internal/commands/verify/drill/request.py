@@ -14,6 +14,7 @@ from swarmdrill._internal.commands.verify.drill.identities import Identity
 from swarmdrill._internal.commands.verify.drill.layout import CLIENT, BackupPart, BackupSize
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
 from swarmdrill._internal.commands.verify.drill.real_checks import without_test_checks
+from swarmdrill._internal.commands.verify.drill.recording import BackupPolicy
 from swarmdrill._internal.commands.verify.drill.start import choose_disaster, starts_bare
 from swarmdrill._internal.execution import servers
 from swarmdrill._internal.execution.steps import title_of
@@ -52,6 +53,7 @@ class RealBackupRequest:
     identities: Mapping[str, Identity]  # each lab node's production host name and address
     storage: Sequence[Path]  # the host's directories in which the lab's machines keep their files
     private_log: PrivateLog
+    policy: BackupPolicy
     watched_files: Sequence[BackupFile] = ()  # the outcome says which of these the restore did not open
     starts_bare: bool = True  # otherwise the lab deploys the stacks first
     placeholders: Sequence[str] = ()  # the names of the secrets for which the lab has no real value

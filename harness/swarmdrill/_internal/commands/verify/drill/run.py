@@ -1,6 +1,6 @@
-"""Restore a real backup with the drill's own steps, and judge the result.
+"""Restore a real backup with the drill's own steps, and record the result.
 
-Nothing that `restore_real_backup` returns or raises contains data from the backup (see `privacy`). Such text goes
+Nothing that `restore_real_backup` raises or reports contains data from the backup (see `privacy`). Such text goes
 to the private log, whose `concealer` hides all but swarmdrill's own text and the names passed to `declare_public`.
 """
 
@@ -8,7 +8,7 @@ import time
 import traceback
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
@@ -18,12 +18,14 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, sum
 from swarmdrill._internal.base.note_kinds import NoteKind
 from swarmdrill._internal.commands.verify.drill import machines
 from swarmdrill._internal.commands.verify.drill.advice import advise_on_prompts, explain_findings
+from swarmdrill._internal.commands.verify.drill.checks import REAL_BACKUP_CHECKS, check_steps, list_absent_nodes
 from swarmdrill._internal.commands.verify.drill.copying import container_name, require_unchanged, supply_backup
 from swarmdrill._internal.commands.verify.drill.damage import with_earlier_damage
 from swarmdrill._internal.commands.verify.drill.data import NewestFile, watch_removed_containers
 from swarmdrill._internal.commands.verify.drill.deployment import EmptiedLab, deploy_and_empty
 from swarmdrill._internal.commands.verify.drill.disk_space import watching_disk_space
 from swarmdrill._internal.commands.verify.drill.early_readings import reading_before_starts
+from swarmdrill._internal.commands.verify.drill.evidence import Evidence
 from swarmdrill._internal.commands.verify.drill.images import ImageSupplier
 from swarmdrill._internal.commands.verify.drill.next_start import add_next_start
 from swarmdrill._internal.commands.verify.drill.observer import RealBackupObserver
@@ -31,19 +33,13 @@ from swarmdrill._internal.commands.verify.drill.opened_files import OpenWatch
 from swarmdrill._internal.commands.verify.drill.placeholders import blame_placeholders
 from swarmdrill._internal.commands.verify.drill.progress import showing_progress
 from swarmdrill._internal.commands.verify.drill.readings import StoreReader
+from swarmdrill._internal.commands.verify.drill.recording import BackupRecording
 from swarmdrill._internal.commands.verify.drill.request import (
     RealBackupRequest,
 )
 from swarmdrill._internal.commands.verify.drill.scope import list_passed_checks
 from swarmdrill._internal.commands.verify.drill.sizes import SizeReader
 from swarmdrill._internal.commands.verify.drill.step_needs import require_restore_needs_met
-from swarmdrill._internal.commands.verify.drill.verdict import (
-    REAL_BACKUP_CHECKS,
-    Judgement,
-    check_steps,
-    judge_restore,
-    list_absent_nodes,
-)
 from swarmdrill._internal.commands.verify.history.records import StoreSize
 from swarmdrill._internal.execution import network, servers
 from swarmdrill._internal.execution.health import read_drill_health
@@ -58,15 +54,14 @@ from swarmdrill._internal.judge.data_model import ON_SHARE
 from swarmdrill._internal.judge.expectation_model import RestoredDatabase
 from swarmdrill._internal.judge.expected_databases import describe_counts
 from swarmdrill._internal.judge.observation import Baseline, Observation
-from swarmdrill._internal.judge.reasons import without_warnings
-from swarmdrill._internal.judge.recording import Checkpoint, Recording, StageFinding
+from swarmdrill._internal.judge.reasons import Reason, without_warnings
+from swarmdrill._internal.judge.recording import Checkpoint, StageFinding
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.recovery.wait import wait_for_recovery
 from swarmdrill._internal.pipeline.backup_checks import check_log_positions
-from swarmdrill._internal.pipeline.proof_rule import read_proof_rule
 from swarmdrill._internal.pipeline.raft_starts import RaftStarts
 from swarmdrill._internal.preflight.share_checks import describe_emulated_shares
 from swarmdrill._internal.request.declared import DeclaredData
@@ -78,9 +73,8 @@ _TASK_LOG_LINES = 30
 class RealBackupOutcome:
     """The result of restoring a real backup, filled in step by step so that a lab failure loses nothing."""
 
-    judgement: Judgement = field(default_factory=Judgement)
+    evidence: Evidence = field(default_factory=Evidence)
     notes: list[Message] = field(default_factory=list)
-    recording: str = ""  # the observations, as JSON
     copy_seconds: float | None = None
     restore_seconds: float | None = None  # the duration of the restore steps
     recovery_seconds: float | None = None  # from the first restore step until every check passed
@@ -95,9 +89,10 @@ class RealBackupOutcome:
 
 
 def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Machine) -> RealBackupOutcome:
-    """Restore and judge the backup; the lab cannot be reused. Errors other than KeyboardInterrupt go in the outcome."""
-    outcome = RealBackupOutcome(unopened_files=frozenset(each.path for each in request.watched_files))
+    """Restore the backup in a lab that cannot be reused. Errors other than KeyboardInterrupt go in the outcome."""
     log = request.private_log
+    unopened = frozenset(file.path for file in request.watched_files)
+    outcome = RealBackupOutcome(Evidence(concealer=log.concealer), unopened_files=unopened)
     is_interrupted = False
     try:
         # The machines are killed if the disk fills up.
@@ -106,24 +101,23 @@ def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Ma
                 roles = machines.create_empty_machines(request, cluster, client)
                 log.start_diverting()  # from here on, text that may come from the backup goes to the private log
                 outcome.notes += machines.provision_machines(request, roles)
-                _restore_and_judge(request, roles, outcome, None, gates)
+                _restore_and_record(request, roles, outcome, None, gates)
             else:
                 log.start_diverting()  # the deployment already gets the real secrets
                 emptied = deploy_and_empty(request, cluster, client)
                 outcome.notes += emptied.notes
-                _restore_and_judge(request, emptied.roles, outcome, emptied, gates)
+                _restore_and_record(request, emptied.roles, outcome, emptied, gates)
     except KeyboardInterrupt:
         is_interrupted = True  # raised again below, outside this handler
     except Exception as problem:
         log.write("the run stopped", "".join(traceback.format_exception(problem)))
         why = getattr(problem, "message", None) or summarize_error(problem)
         if isinstance(problem, UsageProblem):
-            outcome.bad_request = log.concealer.conceal_text(why)  # the other texts are concealed below
-        causes = (*outcome.judgement.unknown_causes, message("the drill could not continue: {why}", why=why))
-        outcome.judgement = replace(outcome.judgement, unknown_causes=causes)
+            outcome.bad_request = log.concealer.conceal_text(why)
+        doubts = (*outcome.evidence.recording.doubts, message("the drill could not continue: {why}", why=why))
+        outcome.evidence = outcome.evidence.with_lab(doubts=doubts)
     if is_interrupted:
         raise KeyboardInterrupt  # a new one: the original may have errors with private data in its context
-    outcome.judgement = log.concealer.conceal_record(outcome.judgement)
     outcome.notes = log.concealer.conceal_record(outcome.notes)
     return outcome
 
@@ -135,7 +129,7 @@ def _kill_machines(cluster: Cluster) -> None:
         host.docker("kill", *(container_name(lab, each.name) for each in lab.plan().nodes))
 
 
-def _restore_and_judge(
+def _restore_and_record(
     request: RealBackupRequest,
     roles: MachineRoles,
     outcome: RealBackupOutcome,
@@ -169,7 +163,7 @@ def _restore_and_judge(
             outcome.restore_seconds = time.time() - restore_began
         early_readings.have_steps_ended = True
     step_findings = [*check_steps(step_runs)]
-    outcome.judgement = Judgement(step_findings)  # provisional: stands only if the lab fails before the end
+    outcome.evidence = outcome.evidence.with_lab(findings=tuple(map(StageFinding.from_reason, step_findings)))
     outcome.is_hindered_by_mount = supplied.has_hindered(step_runs)
     own_backups = emptied.describe_own_backups(declared, since=restore_began) if emptied else []
 
@@ -218,21 +212,22 @@ def _restore_and_judge(
     require_restore_needs_met(step_runs, declared, roles, concealer, has_failed=bool(without_warnings(findings)))
     last_seen = checkpoint.observation if checkpoint else None
     limitations += blame_placeholders(request.placeholders, without_warnings(findings), step_runs, last_seen)
-    recording = Recording(
+    replaced = [machine.name for machine in cluster.machines] if request.starts_bare else roles.replacement_names
+
+    def add_advice(reasons: Sequence[Reason]) -> list[Reason]:
+        explained = explain_findings(reasons, step_runs, last_seen, request.parts)
+        return advise_on_prompts(explained, step_runs, request.drill, concealer)
+
+    recording = BackupRecording(
         (checkpoint,) if checkpoint else (),
         read_drill_health(cluster, findings, step_runs),
         findings=tuple(map(StageFinding.from_reason, step_findings)),
         doubts=tuple(own_backups),
+        limitations=tuple(limitations),
+        not_covered=tuple(_list_not_checked(declared, last_seen)) if last_seen else (),
+        assumptions=(*_describe_shares(request, cluster), *describe_assumed_logins(roles, replaced, restore_began)),
     )
-    outcome.recording = concealer.conceal_record(recording).dump()
-    judgement = judge_restore(recording, limitations, read_proof_rule(declared))
-    explained = explain_findings(judgement.findings, step_runs, last_seen, request.parts)
-    judgement = replace(judgement, findings=advise_on_prompts(explained, step_runs, request.drill, concealer))
-    not_covered = _list_not_checked(declared, checkpoint.observation) if checkpoint else ()
-    replaced = [machine.name for machine in cluster.machines] if request.starts_bare else roles.replacement_names
-    assumptions = [*_describe_shares(request, cluster), *describe_assumed_logins(roles, replaced, restore_began)]
-    judgement = replace(judgement, assumptions=[*judgement.assumptions, *assumptions])
-    outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *not_covered])
+    outcome.evidence = Evidence(recording, concealer, add_advice)
     # This raises LabBroken if the lab's firewall was off. Log blocked names privately: one can be a customer's domain.
     if blocked_lines := network.describe_blocked_connections(cluster.lab, request.stacks):
         request.private_log.write("blocked connections", "\n".join(blocked_lines[:-1]))  # the last line is advice

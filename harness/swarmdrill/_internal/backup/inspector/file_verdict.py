@@ -3,13 +3,18 @@
 from collections.abc import Sequence
 
 from swarmdrill._internal.backup.inspector.backup_set import BackupSet
+from swarmdrill._internal.backup.inspector.formats import UnsupportedFormat
 from swarmdrill._internal.backup.inspector.inspection import Inspection
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.messages import Message
-from swarmdrill._internal.cli.verify.reading import is_only_unread
 
 # It loads pydantic.
 lazy from swarmdrill._internal.backup.inspector.policy import is_unchecked
+
+
+def is_only_unread(errors: Sequence[UsageProblem]) -> bool:
+    """Whether there are errors, but none shows that a backup is bad. There is then no verdict."""
+    return bool(errors) and all(isinstance(each, UnsupportedFormat) for each in errors)
 
 
 def judge_files(
