@@ -42,6 +42,14 @@ def test_calendar_has_the_worst_verdict_of_each_day_and_the_missed_nights():
     assert "Accepted without proof: app_uploads" in page
 
 
+def test_run_that_accepted_a_change_is_marked_and_listed():
+    accepting = night(1, sizes=[StoreSize("db", Unit.ROWS, 5, ruling="accepted")])
+    page = render(accepting, night(0))
+    assert read_calendar(page) == {"2027-01-08": "good, after a change was accepted", "2027-01-09": "good"}
+    assert re.search("Runs that accepted a change.*was accepted: database db.*Every run", page, re.DOTALL)
+    assert "accepted a change" not in render(night(0))
+
+
 def test_job_that_has_stopped_is_not_shown_as_good():
     page = render(night(4))
     assert "There has been no result since 2027-01-05" in page

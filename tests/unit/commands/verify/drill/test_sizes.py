@@ -1,4 +1,4 @@
-"""A database that changed after its early reading is hashed again."""
+"""The measuring of restored databases and files."""
 
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -6,7 +6,9 @@ from unittest.mock import Mock
 import pytest
 
 from swarmdrill._internal.agent.protocol import Reading, Table
-from swarmdrill._internal.commands.verify.drill.sizes import SizeReader
+from swarmdrill._internal.commands.verify.drill.readings import ListedFile
+from swarmdrill._internal.commands.verify.drill.sizes import SizeReader, sum_by_directory
+from swarmdrill._internal.commands.verify.history.records import Unit
 
 
 @pytest.mark.parametrize(
@@ -22,3 +24,9 @@ def test_database_is_measured_only_if_it_could_be_hashed(hashed, amount, fingerp
     early = SimpleNamespace(has_tables=lambda _: True, find_tables=lambda *_: None)
     (size,) = SizeReader(reader, early, Mock()).read({}, ())
     assert (size.amount, len(size.fingerprints)) == (amount, fingerprints)
+
+
+def test_directories_are_summed_down_to_the_third_level():
+    files = [ListedFile(name, 10, 0) for name in ("/top", "/a/one", "/a/b/c/d/two")]
+    assert sum_by_directory(files, Unit.FILES) == {"a/": 2, "a/b/": 1, "a/b/c/": 1}
+    assert sum_by_directory(files, Unit.BYTES)["a/"] == 20

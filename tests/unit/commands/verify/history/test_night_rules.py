@@ -1,50 +1,14 @@
 """The pure rules that compare a store with its earlier nights."""
 
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
-from swarmdrill._internal.agent.protocol import Table
-from swarmdrill._internal.commands.verify.drill.sizes import group_tables
-from swarmdrill._internal.commands.verify.history.baseline import rule_on_anomalies
-from swarmdrill._internal.commands.verify.history.records import Part, SizeRuling, StoreSize, Unit
-from swarmdrill._internal.commands.verify.history.rules import Night, find_anomalies
-
-FIRST_NIGHT = datetime(2027, 1, 5, 3, tzinfo=UTC)
-MARKS = {"first": ".", "usual": ".", "accepted": "a", "shrunk": "S", "vanished": "V", "frozen": "F"}
-
-
-def judge(stores, interval=timedelta(days=1)):
-    """Return a mark for each night."""
-    nights = []
-    for number, store in enumerate(stores):
-        time = FIRST_NIGHT + number * interval
-        ruling = rule_on_anomalies(find_anomalies(nights, Night(time, store)))
-        nights.append(Night(time, store if store.ruling is SizeRuling.ACCEPTED else replace(store, ruling=ruling)))
-    return "".join(MARKS[night.store.ruling] for night in nights)
-
-
-def database(**rows):
-    """Return a database whose large table keeps the whole above half of its size."""
-    parts = {name: Part(count, f"{name} {count}") for name, count in {"large": 10**6, **rows}.items()}
-    return StoreSize("db", Unit.ROWS, sum(part.rows for part in parts.values()), parts=parts)
-
-
-def table(*counts):
-    return [database(orders=count) for count in counts]
-
-
-def files(*counts, unit=Unit.FILES):
-    return [StoreSize("uploads", unit, count) for count in counts]
-
-
-def contents(versions):
-    return [StoreSize("uploads", Unit.FILES, 9, fingerprints=(version,)) for version in versions]
-
-
-def accepted(store):
-    return replace(store, ruling=SizeRuling.ACCEPTED)
+from fakes.night_series import ACCEPT, FIRST_NIGHT, contents, database, files, judge, table
+from simulated_years.replay import Chain
+from swarmdrill._internal.commands.verify.history.records import SizeRules, StoreSize, Unit
+from swarmdrill._internal.commands.verify.report import BackupVerdict
 
 
 class TestLosses:
@@ -56,12 +20,20 @@ class TestLosses:
         whole = database(text=20000, user=200)
         assert judge([whole, database(text=6591), whole, database(text=6591, user=200)]) == ".V.S"
 
-    def test_even_an_empty_table_must_stay_until_its_absence_is_accepted(self):
-        assert judge([database(old=0), database(), database(), accepted(database()), database()]) == ".VVa."
+    def test_empty_table_may_vanish(self):
+        assert judge([database(old=0)] * 3 + [database()] * 3) == "......"
+
+    def test_table_that_once_vanished_while_empty_must_stay_with_its_rows(self):
+        assert judge([database(old=0), database(), database(old=5), database()]) == "...V"
 
     def test_table_that_comes_and_goes_needs_one_acceptance(self):
         with_it = database(temporary=5)
-        assert judge([with_it, accepted(database()), with_it, database()]) == ".a.."
+        assert judge([with_it, database(), ACCEPT, with_it, database()]) == ".Va.."
+
+    def test_may_shrink_does_not_excuse_vanished_tables(self):
+        nights, rules = [database(users=85, events=9000)] * 3, SizeRules(may_shrink=("db",))
+        assert judge([*nights, database(users=0, events=5)], rules=rules) == "...."
+        assert judge([*nights, database()], rules=rules) == "...V"
 
     def test_renamed_table_has_not_vanished(self):
         before = database(orders=500)
@@ -69,17 +41,10 @@ class TestLosses:
         assert judge([before, renamed]) == ".."
         assert judge([before, database(sales=500)]) == ".V"
 
-    @pytest.mark.parametrize(("keys", "marks"), [(20, ".."), (5000, ".S")])
+    @pytest.mark.parametrize(("keys", "marks"), [((0, 20, 0), "..."), ((20, 20, 0), "..S"), ((5000, 0), ".S")])
     def test_absent_database_of_redis_is_an_empty_one(self, keys, marks):
-        assert judge([replace(store, has_tables=False) for store in (database(db1=keys), database())]) == marks
-
-    def test_tables_with_a_date_in_their_name_are_rotated_but_numbered_ones_are_not(self):
-        def partitions(*names):
-            tables = [Table(f"table {name}", 1000) for name in names]
-            return StoreSize("db", Unit.ROWS, 1000 * len(names), parts=group_tables(tables, tables))
-
-        assert judge([partitions("log_2027_01", "log_2027_02"), partitions("log_2027_02", "log_2027_03")]) == ".."
-        assert judge([partitions("wp_2_posts", "wp_3_posts"), partitions("wp_2_posts")]) == ".V"
+        stores = [database(db1=count) if count else database() for count in keys]
+        assert judge([replace(store, has_tables=False) for store in stores]) == marks
 
     @pytest.mark.parametrize("store", [table, files])
     @pytest.mark.parametrize(
@@ -103,14 +68,15 @@ class TestLosses:
     def test_loss_does_not_become_usual_by_lasting(self):
         assert judge(table(1000, *[700] * 90)) == "." + "S" * 90
 
-    def test_part_that_recovers_teaches_its_range(self):
-        assert judge(table(9000, 6000, 9000, 5000, 9000, 1000)) == ".S...S"
-
-    def test_single_doubted_dip_is_forgotten(self):
-        assert judge(table(9000, 6000, *[9000] * 70, 6000)).endswith(".S")
+    def test_accepted_dip_that_recovers_teaches_its_range(self):
+        assert judge([*table(9000, 6000), ACCEPT, *table(9000, 5000, 9000, 1000)]) == ".Sa...S"
 
     def test_accepted_cleanup_teaches_no_range(self):
-        assert judge([*table(9000), accepted(*table(4000)), *table(4010, 4020, 3200)]) == ".a..S"
+        assert judge([*table(9000, 4000), ACCEPT, *table(4010, 4020, 3200)]) == ".Sa..S"
+
+    def test_accepted_purge_may_halve_the_store_again(self):
+        month = [replace(store, amount=store.amount - 10**6) for store in table(*range(1000, 31_000, 1000))]
+        assert judge([*month, month[0], ACCEPT, *month[1:], *month]) == "." * 30 + "Sa" + "." * 59
 
     def test_short_backlog_sets_no_level(self):
         assert judge(table(0, 3, 1, 0, 2, 5000, 4000, 0)) == "........"
@@ -118,8 +84,10 @@ class TestLosses:
     def test_store_that_loses_half_counts_however_small_and_however_often(self):
         assert judge(files(7, 3, 7, 3, 4)) == ".S.S."
 
-    def test_bytes_may_vary_and_learn_a_rotation(self):
-        assert judge(files(9000, 9000, 5000, 2000, 9000, 2000, unit=Unit.BYTES)) == "...S.."
+    def test_bytes_may_vary_and_learn_an_accepted_rotation(self):
+        nights = files(9000, 9000, 5000, 2000, 9000, 2000, unit=Unit.BYTES)
+        assert judge(nights) == "...S.S"
+        assert judge([*nights[:4], ACCEPT, *nights[4:]]) == "...Sa.."
 
     @pytest.mark.parametrize(("count", "marks"), [(1000, ".S"), (25, "..")])
     def test_cut_files_count_if_the_store_has_many(self, count, marks):
@@ -129,6 +97,61 @@ class TestLosses:
         old = StoreSize("db", Unit.ROWS, 1_500_000)
         assert judge([old, database(orders=100_000)]) == ".S"
         assert judge([old, database(orders=450_000), database()]) == "..V"
+
+
+class TestSmallTables:
+    @pytest.mark.parametrize("rows", [1, 85])
+    def test_table_that_was_never_empty_must_keep_a_row(self, rows):
+        assert judge(table(rows, rows, rows, 0, 0, 0, rows, 0)) == "...SSS.S"
+
+    def test_table_that_is_often_empty_may_be(self):
+        assert judge(table(0, 3, 0, 2, 0, *[1] * 40, 0)) == "." * 46
+
+    def test_one_acceptance_lets_a_table_be_empty(self):
+        assert judge([*table(4, 0), ACCEPT, *table(0, *[7] * 40, 0)]) == ".Sa" + "." * 42
+
+    def test_table_that_was_empty_when_installed_is_protected_after_a_month(self):
+        assert judge(table(0, *[85] * 30, 0)).endswith(".S")
+
+    @pytest.mark.parametrize(("counts", "mark"), [([85] * 5, "S"), ([85, 30, 85, 85, 85], "."), ([19] * 5, ".")])
+    def test_steady_table_must_keep_a_quarter(self, counts, mark):
+        assert judge(table(*counts, 1)) == "....." + mark
+
+
+class TestFaultNeverBecomesUsual:
+    def test_fault_that_returns_and_stays(self):
+        assert judge(table(20_000, 20_000, 20_000, 0, 20_000, *[0] * 70)) == "...S." + "S" * 70
+
+    @pytest.mark.parametrize("store", [table, files])
+    def test_fault_on_every_third_night(self, store):
+        assert judge(store(1595, 1595, 997) * 60) == "..S" * 60
+
+    def test_dips_that_pass_do_not_widen_the_range_over_a_reported_loss(self):
+        assert judge(table(9000, 8200, 9000, 7500)) == "...."
+        assert judge(table(9000, 7500, 9000, 8200, 9000, 7500)) == ".S...S"
+
+    def test_nights_that_led_up_to_a_report_teach_nothing(self):
+        decline = table(*[9000] * 5, 8600, 8200, 7800)
+        assert judge(decline * 3) == ".......S" * 3
+
+    @pytest.mark.parametrize(("verdict", "alarms"), [(BackupVerdict.GOOD, 0), (BackupVerdict.UNKNOWN, 1)])
+    def test_usual_store_of_a_run_that_did_not_pass_teaches_nothing(self, verdict, alarms):
+        chain = Chain()
+        for day, store in enumerate(table(9000, 8200, 9000)):
+            chain.judge(FIRST_NIGHT + timedelta(days=day), [store])
+        chain.runs["1"] = replace(chain.runs["1"], verdict=verdict)
+        assert len(chain.judge(FIRST_NIGHT + timedelta(days=3), table(7500)).alarms) == alarms
+
+    def test_standstill_is_reported_as_soon_each_time(self):
+        assert judge(contents("abcde" + "f" * 21 + "g" * 21 + "h" * 6)) == "." * 5 + ("....." + "F" * 16) * 2 + ".....F"
+
+    def test_pauses_that_pass_do_not_raise_the_limit_over_a_reported_standstill(self):
+        assert judge(contents("abcde" + "f" * 6 + "gggg" + "h" * 6)).endswith("F" + "." * 9 + "F")
+
+    def test_damaged_night_does_not_end_a_standstill(self):
+        nights = contents("abcde" + "f" * 6 + "xf")
+        nights[-2] = replace(nights[-2], amount=1)
+        assert judge(nights).endswith("FSF")
 
 
 class TestStandstill:
@@ -141,13 +164,9 @@ class TestStandstill:
     def test_weekends_allow_a_week(self):
         assert judge(contents("abcdeee" + "f" * 9)) == "." * 15 + "F"
 
-    def test_long_fault_does_not_hide_a_longer_one(self):
-        assert judge(contents("abcdef" + "f" * 20 + "g" * 22)).endswith("." * 21 + "F")
-
     def test_accepted_pause_may_go_on_but_not_for_ever(self):
-        nights = contents("abcdef" + "f" * 16)
-        nights[11] = accepted(nights[11])
-        assert judge(nights) == "." * 10 + "Fa" + "." * 9 + "F"
+        nights = contents("abcdef" + "f" * 15)
+        assert judge([*nights[:11], ACCEPT, *nights[11:]]) == "." * 10 + "Fa" + "." * 9 + "F"
 
     def test_runs_within_one_day_are_no_standstill(self):
         assert judge(contents("abcdef" + "f" * 20), interval=timedelta(hours=1)) == "." * 26

@@ -1,8 +1,8 @@
 """Measure the restored data for later runs: a database by its tables, and any other store by its files and bytes."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from swarmdrill._internal.agent.file_list import is_ignored
 from swarmdrill._internal.agent.protocol import Table
@@ -12,10 +12,12 @@ from swarmdrill._internal.commands.verify.drill.inner_stores import list_inner_p
 from swarmdrill._internal.commands.verify.drill.privacy import PrivateLog
 from swarmdrill._internal.commands.verify.drill.readings import Copy, ListedFile, Place, StoreReader, fingerprint
 from swarmdrill._internal.commands.verify.drill.suggestions import derive_pattern
-from swarmdrill._internal.commands.verify.history.records import Part, StoreSize, Unit
+from swarmdrill._internal.commands.verify.drill.table_families import find_family
+from swarmdrill._internal.commands.verify.history.records import MAX_DIRECTORIES, Part, StoreSize, Unit
 from swarmdrill._internal.data.containers import RunningContainer, all_containers
 from swarmdrill._internal.data.databases.discovery import FoundDatabase
 
+_DIRECTORY_DEPTH = 3
 _LEAST_EARLY_SHARE = 0.5  # of a store's final bytes. With less, the restore had not yet put its files back.
 
 
@@ -45,13 +47,31 @@ class _Database:
 
 
 def group_tables(counted: Sequence[Table], hashed: Sequence[Table]) -> dict[str, Part]:
-    """Return the parts by name. Tables whose names differ only in a date are one part, because they are rotated."""
-    rows, digests = defaultdict[str, int](int), defaultdict[str, list[str]](list)
+    """Return a part for each table's name, with the rows of all its copies and its place in its family."""
+    rows, digests = Counter[str](), defaultdict[str, list[str]](list)
     for table in counted:
-        rows[derive_pattern(table.name)] += table.rows
+        rows[table.name] += table.rows
     for table in hashed:
-        digests[derive_pattern(table.name)].append(table.digest)
-    return {name: Part(count, fingerprint(digests[name])) for name, count in rows.items()}
+        digests[table.name].append(table.digest)
+    families = {name: find_family(name) for name in rows}
+    parts, family_sizes = {}, Counter[str]()
+    for name in sorted(rows, key=lambda name: (families[name], name)):
+        family, pattern = families[name][0], derive_pattern(name)
+        merged_name = pattern if pattern != name else ""
+        parts[name] = Part(rows[name], fingerprint(digests[name]), family, family_sizes[family], merged_name)
+        family_sizes[family] += bool(family)
+    return parts
+
+
+def sum_by_directory(files: Sequence[ListedFile], unit: Unit) -> dict[str, int]:
+    """Return the files or bytes in the largest directories near a store's top, with those of their subdirectories."""
+    amounts = Counter[str]()
+    for file in files:
+        path = ""
+        for directory in file.name.lstrip("/").split("/")[:-1][:_DIRECTORY_DEPTH]:
+            path += f"{directory}/"
+            amounts[path] += file.size if unit is Unit.BYTES else 1
+    return dict(amounts.most_common(MAX_DIRECTORIES))
 
 
 class SizeReader:
@@ -133,8 +153,10 @@ class SizeReader:
                 hashed[name] += _select(with_checksums, inner, matching=False)
         for name, files in sorted(counted.items()):
             volumes = outer_stores.get(name, ())
-            yield StoreSize(name, Unit.FILES, len(files), volumes, fingerprints=(fingerprint(hashed[name]),))
-            yield StoreSize(name, Unit.BYTES, count_bytes(files), volumes, files=len(files))
+            by_files = StoreSize(name, Unit.FILES, len(files), volumes, fingerprints=(fingerprint(hashed[name]),))
+            by_bytes = StoreSize(name, Unit.BYTES, count_bytes(files), volumes, files=len(files))
+            for size in (by_files, by_bytes):
+                yield replace(size, directories=sum_by_directory(files, size.unit))
 
 
 def _select(files: Sequence[ListedFile], patterns: Sequence[str], *, matching: bool) -> list[ListedFile]:

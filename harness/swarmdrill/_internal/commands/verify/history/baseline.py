@@ -1,6 +1,5 @@
 """Apply the rules for earlier nights and the user's waivers to each restored store, and word the results."""
 
-import shlex
 import statistics
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -8,8 +7,12 @@ from datetime import datetime, timedelta
 
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.note_kinds import NoteKind
+from swarmdrill._internal.commands.verify.history.acceptance import has_open_report, name_to_accept
+from swarmdrill._internal.commands.verify.history.lessons import Night, was_reported
+from swarmdrill._internal.commands.verify.history.lost_parts import LostPart, list_lost_parts
 from swarmdrill._internal.commands.verify.history.records import PastRun, SizeRules, SizeRuling, StoreSize, Unit
-from swarmdrill._internal.commands.verify.history.rules import Anomalies, Loss, Night, Standstill, find_anomalies
+from swarmdrill._internal.commands.verify.history.rules import Anomalies, Loss, find_anomalies
+from swarmdrill._internal.commands.verify.history.standstill import Standstill
 from swarmdrill._internal.commands.verify.history.store import History
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.judge.proof import MissingProof, Ruling
@@ -22,7 +25,7 @@ class Comparison:
     """The result of comparing a night with the earlier ones.
 
     Args:
-        losses: those of single tables, by the store's name. Their names are sealed.
+        losses: the tables that have vanished or shrunk, and the directories in which a store has shrunk most.
         alarms: a phrase for each measured loss or standstill that is not waived.
         to_accept: the names that `--accept-size` needs for this night to pass.
     """
@@ -30,16 +33,13 @@ class Comparison:
     sizes: list[StoreSize] = field(default_factory=list)
     missing_proof: list[MissingProof] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
-    losses: dict[str, Sequence[Loss]] = field(default_factory=dict)
+    losses: list[LostPart] = field(default_factory=list)
     alarms: list[Message] = field(default_factory=list)
     to_accept: list[str] = field(default_factory=list)
 
     def list_lost_parts(self, open_name: Callable[[str], str]) -> Iterator[str]:
-        """Yield a line for the private log about each table that has vanished or shrunk."""
-        for store, losses in self.losses.items():
-            for loss in losses:
-                now = "vanished" if loss.amount is None else f"rows: {loss.amount}"
-                yield f"{store}: {open_name(loss.part)}: {now}, before: {loss.usual:.0f}"
+        """Yield a line for the private log about each of the `losses`."""
+        return (part.describe(open_name) for part in self.losses)
 
 
 def rule_on_anomalies(anomalies: Anomalies) -> SizeRuling:
@@ -58,41 +58,59 @@ def compare_with_earlier(
     """Judge tonight's sealed sizes by the same drill's `earlier` runs, which are by digest, the oldest first."""
     verified = {digest: run for digest, run in earlier.items() if digest not in history.unverified}
     comparison = Comparison()
-    doubts: dict[tuple[str, bool], tuple[StoreSize, Anomalies]] = {}  # the first for each store
+    doubts: dict[tuple[str, bool], tuple[StoreSize, Anomalies]] = {}  # one for each store, if possible with a loss
     for measured in tonight.sizes:
-        night = Night(_time_of(tonight), measured)
-        anomalies = find_anomalies(_list_nights(measured, verified, history), night)
-        if len(verified) < len(earlier) and not anomalies.losses:
-            # A result that another key signed may be forged, so it can add a loss but never excuse one.
-            by_all = find_anomalies(_list_nights(measured, earlier, history), night)
-            anomalies = replace(anomalies, recent=by_all.recent, losses=by_all.losses)
+        size = replace(measured, accepts_earlier=False)
+        anomalies = _compare_store(Night(_time_of(tonight), size), earlier, verified, history)
+        is_unusual = bool(anomalies.losses or anomalies.standstill)
+        if _is_named(size, rules.accepted) and has_open_report(size, tonight, verified.values(), is_unusual=is_unusual):
+            size = replace(size, accepts_earlier=True)
+            anomalies = _compare_store(Night(_time_of(tonight), size), earlier, verified, history)
         median = statistics.median(anomalies.recent) if anomalies.recent else None
-        if measured.amount == 0 and not median and measured.unit is not Unit.ROWS:
+        if size.amount == 0 and not median and size.unit is not Unit.ROWS and not size.accepts_earlier:
             continue  # it has never held other files than a database's
-        size = replace(measured, median=median, runs=len(anomalies.recent))
         anomalies = _without_waived(anomalies, size, rules)
         damage = _list_damage(size, verified.values(), history)
-        comparison.sizes.append(replace(size, ruling=_rule_on(size, anomalies, rules, is_damaged=bool(damage))))
+        ruling = _rule_on(size, anomalies, rules, is_damaged=bool(damage))
+        size = replace(size, median=median, runs=len(anomalies.recent), ruling=ruling)
+        comparison.sizes.append(size)
+        comparison.losses += list_lost_parts(size, anomalies)
         if size.amount is None or anomalies.losses or anomalies.standstill or damage:
-            doubts.setdefault((size.name, size.unit is Unit.ROWS), (comparison.sizes[-1], anomalies))
-        if table_losses := [loss for loss in anomalies.losses if loss.part]:
-            comparison.losses[size.name] = table_losses
+            _, first = doubts.get(key := (size.name, size.unit is Unit.ROWS), (size, Anomalies()))
+            if key not in doubts or (anomalies.losses and not first.losses):
+                doubts[key] = (size, replace(anomalies, standstill=anomalies.standstill or first.standstill))
     for size, anomalies in doubts.values():
-        damage = _list_damage(size, verified.values(), history)
-        comparison.missing_proof += _list_missing_proof(size, anomalies, damage, rules)
-        needs_proof = not _is_named(size, rules.need_no_proof)
-        if anomalies.losses and needs_proof:
-            comparison.alarms.append(message("{name} has shrunk", name=label_store(size)))
-        if anomalies.standstill:
-            comparison.alarms.append(message("{name} has stopped changing", name=label_store(size)))
-        is_refused = anomalies.standstill or (needs_proof and size.amount is not None)
-        if is_refused and size.ruling is not SizeRuling.ACCEPTED and size.name not in comparison.to_accept:
-            comparison.to_accept.append(size.name)
-    comparison.notes += _list_notes(comparison.sizes)
+        _report_doubt(comparison, size, anomalies, _list_damage(size, verified.values(), history), rules)
+    comparison.notes += _list_notes(comparison.sizes, rules)
     if comparison.sizes and not history.unverified.isdisjoint([*earlier][-_RECENT_RUNS:]):
         text = message("Earlier results were signed with another key, so their sizes could not be authenticated.")
         comparison.notes.append(text)
     return comparison
+
+
+def _compare_store(
+    night: Night, earlier: Mapping[str, PastRun], verified: Mapping[str, PastRun], history: History
+) -> Anomalies:
+    anomalies = find_anomalies(_list_nights(night.store, verified, history), night)
+    if len(verified) == len(earlier) or anomalies.losses:
+        return anomalies
+    # A result that another key signed may be forged, so it can add a loss but never excuse one.
+    by_all = find_anomalies(_list_nights(night.store, earlier, history), night)
+    return replace(by_all, standstill=anomalies.standstill)
+
+
+def _report_doubt(
+    comparison: Comparison, size: StoreSize, anomalies: Anomalies, damage: Sequence[Message], rules: SizeRules
+) -> None:
+    missing_proof = [*_list_missing_proof(size, anomalies, damage, rules)]
+    comparison.missing_proof += missing_proof
+    if anomalies.losses and not _is_named(size, rules.need_no_proof):
+        comparison.alarms.append(message("{name} has shrunk", name=label_store(size)))
+    if anomalies.standstill:
+        comparison.alarms.append(message("{name} has stopped changing", name=label_store(size)))
+    is_refused = any(proof.ruling is Ruling.REFUSED for proof in missing_proof)
+    if is_refused and size.amount is not None and name_to_accept(size) not in comparison.to_accept:
+        comparison.to_accept.append(name_to_accept(size))
 
 
 def _time_of(run: PastRun) -> datetime:
@@ -111,14 +129,14 @@ def _list_nights(size: StoreSize, runs: Mapping[str, PastRun], history: History)
     for digest, run in runs.items():
         if store := _find_same_store(size, run):
             if digest in history.unverified:  # that key has sealed its parts differently
-                store = replace(store, parts=None, fingerprints=())
-            nights.append(Night(_time_of(run), store))
+                store = replace(store, parts=None, fingerprints=(), directories={})
+            nights.append(Night(_time_of(run), store, run_passed=run.verdict is BackupVerdict.GOOD))
     return nights
 
 
 def _list_damage(size: StoreSize, runs: Collection[PastRun], history: History) -> list[Message]:
     """Return the problems of the chain that could hide the store's recent size."""
-    if not history.problems:
+    if not history.problems or size.accepts_earlier:
         return []
     since, proven = None, 0
     for run in reversed([*runs]):
@@ -137,34 +155,29 @@ def _is_named(size: StoreSize, names: Collection[str]) -> bool:
 
 
 def _without_waived(anomalies: Anomalies, size: StoreSize, rules: SizeRules) -> Anomalies:
-    if _is_named(size, (*rules.accepted, *rules.may_shrink)):
-        anomalies = replace(anomalies, losses=())
-    if _is_named(size, (*rules.accepted, *rules.any_age)):
+    if _is_named(size, rules.may_shrink):  # its tables must still be there
+        anomalies = replace(anomalies, losses=[loss for loss in anomalies.losses if loss.amount is None])
+    if _is_named(size, rules.any_age):
         anomalies = replace(anomalies, standstill=None)
     return anomalies
 
 
 def _rule_on(size: StoreSize, anomalies: Anomalies, rules: SizeRules, *, is_damaged: bool) -> SizeRuling:
-    if _is_named(size, rules.accepted):
+    if anomalies.losses or anomalies.standstill:
+        return rule_on_anomalies(anomalies)
+    if size.accepts_earlier and size.amount is not None:
         return SizeRuling.ACCEPTED
-    if _is_named(size, rules.may_shrink) and not anomalies.standstill:
+    if _is_named(size, rules.may_shrink):
         return SizeRuling.EXEMPT
-    if size.amount is None or (is_damaged and not anomalies.losses and not anomalies.standstill):
-        return SizeRuling.UNKNOWN
-    return rule_on_anomalies(anomalies)
+    return SizeRuling.UNKNOWN if size.amount is None or is_damaged else rule_on_anomalies(anomalies)
 
 
 def _list_missing_proof(
     size: StoreSize, anomalies: Anomalies, damage: Sequence[Message], rules: SizeRules
 ) -> Iterator[MissingProof]:
-    name, option = label_store(size), shlex.quote(f"--accept-size={size.name}")
+    name = label_store(size)
     if anomalies.losses:
-        why = _describe_losses(size, anomalies.losses)
-        next_step = message(
-            "Check that the backup job still saves everything. If the new size is right, run once with "
-            "`{options}`. List a store that shrinks by nature, such as a queue, under `data.may_shrink`.",
-            options=option,
-        )
+        why, next_step = _describe_losses(size, anomalies), _advise_on_losses(size, anomalies.losses)
     elif size.ruling is not SizeRuling.UNKNOWN:
         why = next_step = NO_MESSAGE
     elif size.amount is None:
@@ -172,9 +185,7 @@ def _list_missing_proof(
     else:
         why = message("Its size cannot be compared, because an earlier result is damaged: {why}", why=damage[0])
         next_step = message(
-            "Put the earlier result back from a copy. If you have none, check the sizes yourself, and run once "
-            "with `{options}`.",
-            options=option,
+            "Put the earlier result back from a copy. If you have none, check the sizes yourself, and accept them."
         )
     if why and _is_named(size, rules.need_no_proof):
         yield MissingProof(name, why, accept_as=(size.name,), ruling=Ruling.ACCEPTED)
@@ -182,14 +193,28 @@ def _list_missing_proof(
         yield MissingProof(name, why, next_step)
     if anomalies.standstill:  # this is its age, which `accept_unproven` does not waive
         next_step = message(
-            "Check that the backup job reads the live data. If nobody has used it since then, run once with "
-            "`{options}`. List a store that can be idle for any time under `data.any_age`.",
-            options=option,
+            "Check that the backup job reads the live data. If nobody has used it since then, accept the pause. "
+            "List a store that can be idle for any time under `data.any_age`."
         )
         yield MissingProof(name, _describe_standstill(anomalies.standstill), next_step)
 
 
-def _describe_losses(size: StoreSize, losses: Sequence[Loss]) -> Message:
+def _advise_on_losses(size: StoreSize, losses: Sequence[Loss]) -> Message:
+    advice = message("Check that the backup job still saves everything. If the change is right, accept it.")
+    if any(loss.amount is None for loss in losses):
+        more = message("A rotation, in which the oldest tables go as new ones come, needs to be accepted only once.")
+    elif size.has_tables and any(loss.part for loss in losses):
+        more = message(
+            "If a table needs no backup, as one of sessions, add it to the database's `ignore`. "
+            "Use `data.may_shrink` only if all of its tables shrink by nature."
+        )
+    else:
+        more = message("List a store that shrinks by nature, such as a queue, under `data.may_shrink`.")
+    return message("{first} {second}", first=advice, second=more)
+
+
+def _describe_losses(size: StoreSize, anomalies: Anomalies) -> Message:
+    losses = anomalies.losses
     if vanished := [loss for loss in losses if loss.amount is None]:
         return message(
             "Tables of the earlier nights have vanished (tables: {tables}, rows: {rows}). The private log names them.",
@@ -203,8 +228,18 @@ def _describe_losses(size: StoreSize, losses: Sequence[Loss]) -> Message:
         amount=format_amount(worst.amount or 0),
         usual=format_amount(worst.usual),
     )
+    if len(losses) > 1:
+        return message(
+            "{number} tables have shrunk more than usual (the most: {counts}). The private log names them.",
+            number=len(losses),
+            counts=counts,
+        )
     if worst.part:
         return message("A table has shrunk more than usual ({counts}). The private log names it.", counts=counts)
+    if list_lost_parts(size, anomalies):
+        return message(
+            "It has shrunk more than usual ({counts}). The private log names the directories.", counts=counts
+        )
     return message("It has shrunk more than usual ({counts})", counts=counts)
 
 
@@ -216,7 +251,7 @@ def _describe_standstill(standstill: Standstill) -> Message:
     )
 
 
-def _list_notes(sizes: Sequence[StoreSize]) -> Iterator[Message]:
+def _list_notes(sizes: Sequence[StoreSize], rules: SizeRules) -> Iterator[Message]:
     def names_with(ruling: SizeRuling) -> list[str]:
         return [*dict.fromkeys(label_store(size) for size in sizes if size.ruling is ruling)]
 
@@ -228,8 +263,13 @@ def _list_notes(sizes: Sequence[StoreSize]) -> Iterator[Message]:
         )
     if names := names_with(SizeRuling.ACCEPTED):
         yield message(
-            "The size of {names:,} was accepted without a comparison. Leave out --accept-size from now on.", names=names
+            "The reported change of {names:,} was accepted. Leave out --accept-size from now on.", names=names
         )
+    named = [size for size in sizes if _is_named(size, rules.accepted)]
+    if any(map(was_reported, named)):
+        yield message("--accept-size covers only what an earlier run has reported. Accept again if the rest is right.")
+    elif named and not any(size.accepts_earlier for size in named):
+        yield message("--accept-size had no effect, because no reported change awaits an answer. Leave it out.")
     if names := names_with(SizeRuling.EXEMPT):
         yield message("The size of {names:,} is not judged, because data.may_shrink lists it.", names=names)
     for size in sizes:

@@ -9,6 +9,7 @@ from pydantic.dataclasses import dataclass
 from swarmdrill._internal.base.serialization import RedactedText
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 
+MAX_DIRECTORIES = 40
 _LENIENT = ConfigDict(extra="ignore")  # a chain outlasts many releases
 
 
@@ -42,17 +43,26 @@ class SizeRuling(StrEnum):
     SHRUNK = "shrunk"
     VANISHED = "vanished"  # a table of it has
     FROZEN = "frozen"  # its size is usual, but its contents have stopped changing
-    ACCEPTED = "accepted"  # with --accept-size, so later runs look back no further
+    ACCEPTED = "accepted"  # it is usual once --accept-size has made the last reported night right
     EXEMPT = "exempt"  # under `data.may_shrink`
     UNKNOWN = "unknown"  # it could not be measured, or the earlier results are damaged
 
 
 @dataclass(frozen=True, config=_LENIENT)
 class Part:
-    """A table, a collection or one of Redis's databases."""
+    """A table, a collection or one of Redis's databases.
+
+    Args:
+        family: what it has in common with the tables whose names differ only in a date or a running number.
+        position: its place in the family, from 0 for the oldest.
+        merged_name: the part of which it is a share in results of earlier versions, which merged dated tables.
+    """
 
     rows: int
     fingerprint: str
+    family: str = ""
+    position: int = 0
+    merged_name: str = ""
 
 
 @dataclass(frozen=True, config=_LENIENT)
@@ -68,8 +78,10 @@ class StoreSize:
         has_tables: False for Redis, whose databases exist only while they have keys.
         fingerprints: of its contents, each from another moment of the restore. One in common means no change.
         files: for a size in bytes, the number of files.
+        directories: the amounts in a store's largest directories, at most `MAX_DIRECTORIES` of them.
+        accepts_earlier: whether the user accepted, with this run, the last night on which the store was reported.
 
-    In a result, the parts' names and all fingerprints are sealed with the signing key (`sealing`).
+    In a result, all fingerprints and the names of parts, families and directories are sealed (`sealing`).
     """
 
     name: RedactedText
@@ -83,6 +95,8 @@ class StoreSize:
     has_tables: bool = True
     fingerprints: tuple[str, ...] = ()
     files: int | None = None
+    directories: Mapping[str, int] = Field(default_factory=dict)
+    accepts_earlier: bool = False
 
 
 @dataclass(frozen=True, config=_LENIENT)

@@ -25,12 +25,13 @@ from swarmdrill._internal.reports.result_chain import Chain
 lazy from swarmdrill._internal.base import directories
 
 PAGE_FILE = "verifications.html"
-_MISSED, _ACCEPTED = "missed", "accepted"
+_MISSED, _ACCEPTED, _CHANGED = "missed", "accepted", "changed"
 # The sign and words of each kind of night by its CSS class, the worst first.
 _KINDS = {
     BackupVerdict.FAILED.value: ("✗", message("failed")),
     BackupVerdict.UNKNOWN.value: ("?", message("unknown")),
     _ACCEPTED: ("!", message("good, with data accepted without proof")),
+    _CHANGED: ("*", message("good, after a change was accepted")),
     BackupVerdict.GOOD.value: ("✓", message("good")),
     _MISSED: ("\N{EN DASH}", message("no result")),
 }
@@ -92,6 +93,8 @@ def render(chain: Chain[Night], key_id: str, now: datetime, starts: Sequence[Sta
 
 
 def _classify(night: Night) -> str:
+    if night.verdict is BackupVerdict.GOOD and night.accepted_changes and not night.accepted:
+        return _CHANGED
     return _ACCEPTED if night.accepted else night.verdict.value
 
 

@@ -10,8 +10,8 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from pydantic import AwareDatetime, ConfigDict, TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from swarmdrill._internal.commands.verify.history import store
-from swarmdrill._internal.commands.verify.history.records import PastRun
+from swarmdrill._internal.commands.verify.history import baseline, store
+from swarmdrill._internal.commands.verify.history.records import PastRun, SizeRuling
 from swarmdrill._internal.commands.verify.report import BackupVerdict
 from swarmdrill._internal.reports import result_chain
 from swarmdrill._internal.reports.signed_results import VERIFICATIONS_DIRECTORY
@@ -54,6 +54,12 @@ class Night(PastRun):
     def accepted(self) -> list[str]:
         """The data that a good run accepted without proof."""
         return [missing.name for missing in self.missing_proof] if self.verdict is BackupVerdict.GOOD else []
+
+    @property
+    def accepted_changes(self) -> list[str]:
+        """The data whose reported loss or standstill the user accepted with this run."""
+        accepted = [size for size in self.sizes if size.accepts_earlier or size.ruling is SizeRuling.ACCEPTED]
+        return [*dict.fromkeys(map(baseline.label_store, accepted))]
 
     @property
     def reasons(self) -> list[str]:
