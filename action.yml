@@ -81,7 +81,7 @@ runs:
         fi
     - name: Get the earlier certificates
       if: steps.trust.outputs.chain
-      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ steps.trust.outputs.chain }}
         # A cache cannot be changed: each run saves its own, and the next one takes the newest.
@@ -89,7 +89,7 @@ runs:
         restore-keys: swarmdrill-${{ inputs.name }}--run-
     - name: Get the node images
       if: inputs.cache == 'true'
-      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ runner.temp }}/swarmdrill-cache
         key: swarmdrill-${{ inputs.name }}--nodes-${{ runner.arch }}-newest
@@ -113,7 +113,7 @@ runs:
     - name: Keep the certificates for the next run
       # A failed certificate belongs to the chain too.
       if: always() && steps.trust.outputs.chain
-      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ steps.trust.outputs.chain }}
         key: swarmdrill-${{ inputs.name }}--run-${{ github.run_id }}-${{ github.run_attempt }}
@@ -122,13 +122,13 @@ runs:
       if: >-
         always() && steps.drill.outputs.cache-digest
         && (steps.trust.outputs.origin == 'branch' || github.event_name == 'pull_request')
-      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ runner.temp }}/swarmdrill-cache
         key: swarmdrill-${{ inputs.name }}--nodes-${{ runner.arch }}-${{ steps.drill.outputs.cache-digest }}
     - name: Keep the certificate and the reports
       if: always()
-      uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+      uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
       with:
         name: ${{ inputs.name }}
         path: reports/ # certificate.html and .svg, junit/scenarios.xml, and Allure's report html/index.html

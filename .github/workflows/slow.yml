@@ -51,7 +51,7 @@ jobs:
           init-shell: none
       # The rotation starts with the oldest results, so it needs those that nobody has committed yet.
       - &restore-results
-        uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with:
           path: .swarmdrill/slow-tests.json
           key: slow-tests-${{ github.run_id }}-${{ github.run_attempt }}
@@ -71,13 +71,13 @@ jobs:
         run: cp docs/measured/slow-tests.json .swarmdrill/
       - &save-results
         if: always()
-        uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with:
           path: .swarmdrill/slow-tests.json
           key: slow-tests-${{ github.run_id }}-${{ github.run_attempt }}
       - &upload
         if: always()
-        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: slow-tests
           path: |

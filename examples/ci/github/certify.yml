@@ -45,7 +45,7 @@ jobs:
           key: ${{ secrets.CERTIFICATE_KEY }} # the private key; create it once with `swarmdrill keygen`
       - name: Publish the JUnit report
         if: ${{ !cancelled() && steps.drill.outputs.junit }}
-        uses: mikepenz/action-junit-report@d9f48fc87bc235f7e214acf696ca5abc0a986f16 # v6.4.2
+        uses: mikepenz/action-junit-report@a16be3a69023e9bd7e748ede768b3282ea7b30ce # v6.7.1
         with:
           report_paths: ${{ steps.drill.outputs.junit }}
           annotate_only: true # needs no write permission, so it works for forks too

@@ -35,7 +35,7 @@ jobs:
         run: ci/swarmdrill/in-debian swarmdrill scenarios --quick
       - name: Keep the reports
         if: always()
-        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: reports-core
           path: reports/ # html/index.html for people, junit/scenarios.xml for programs
@@ -53,7 +53,7 @@ jobs:
         run: ci/swarmdrill/in-debian swarmdrill scenarios -n auto
       - name: Keep the reports
         if: always()
-        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: reports-containers
           path: reports/ # html/index.html for people, junit/scenarios.xml for programs

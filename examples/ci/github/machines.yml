@@ -39,7 +39,7 @@ jobs:
           sudo udevadm settle
           test -w /dev/kvm
       - name: Reuse the machines' box
-        uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        uses: actions/cache@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with:
           path: .swarmdrill/boxes
           # Box names include a content hash, so an outdated box is never used.
@@ -49,7 +49,7 @@ jobs:
         run: ci/swarmdrill/in-debian swarmdrill scenarios
       - name: Keep the reports
         if: always()
-        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: reports-machines
           path: reports/ # html/index.html for people, junit/scenarios.xml for programs
