@@ -114,6 +114,19 @@ def test_leaderless_manager_is_healing_at_first_and_wrong_later(swarm: OneManage
     assert swarm.check().repair_status(transient_seconds=HEALING_SECONDS) is RepairStatus.WRONG
 
 
+@pytest.mark.parametrize(
+    ("state", "problem", "status"),
+    [("pending", "still starting", RepairStatus.HEALING), ("inactive", "not in a swarm", RepairStatus.WRONG)],
+)
+def test_starting_manager_is_told_from_one_that_left(
+    swarm: OneManager, state: str, problem: str, status: RepairStatus
+) -> None:
+    swarm.engine.set_rows("info", {"LocalNodeState": state, "Error": ""})
+    result = swarm.check()
+    assert problem in result.findings[0].problem
+    assert result.repair_status(transient_seconds=0) is status
+
+
 def test_silent_engine_is_healing_at_first_and_a_lab_failure_later(swarm: OneManager) -> None:
     swarm.engine.fail_with(TIMEOUT_ERROR)
     assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.HEALING

@@ -145,9 +145,11 @@ class SwarmCheck:
         elif swarm.error or not swarm.state:  # it says that it has no leader, or its swarm state could not be read
             why = message("an election needs a connected majority of the managers")
             yield _Problem(message("it gets no answer from a leader"), why, is_transient=True)
+        elif swarm.matches("pending"):  # it has a swarm's state, or is joining one
+            why = message("it waits for a leader, which needs a connected majority of the managers")
+            yield _Problem(message("its swarm mode is still starting"), why, is_transient=True)
         elif not swarm.matches("active"):
-            why = self._impact_of_absence(machine)
-            yield _Problem(message("it is not in a swarm"), why, is_transient=swarm.matches("pending"))
+            yield _Problem(message("it is not in a swarm"), self._impact_of_absence(machine))
 
     def _check_membership(self, machine: Machine) -> Iterator[_Problem]:
         """Yield a problem if others cannot reach the machine, or the leader does not list it as a healthy member."""
