@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 
 from swarmdrill._internal.reports.results import store
 from swarmdrill._internal.reports.results.records import StoredRun, compute_overhead, read_run
+from swarmdrill._internal.reports.results.run_files import list_run_files
 
 HEAD = "| run | engine | scenarios | time | busy | overhead |\n|---|---|---|---|---|---|"
 # Smaller runs are hidden: the catalogue had 55 scenarios when the first run was stored.
@@ -16,7 +17,7 @@ FINISHED_STATUSES = ("passed", "failed", "broken")
 
 def catalogue() -> str:
     """Return a table with a row for each container run, oldest first."""
-    return "\n".join([HEAD, *rows(map(read_run, sorted(store.COMMITTED_RUNS.glob("*-docker-*.json"))))])
+    return "\n".join([HEAD, *rows(map(read_run, list_run_files(store.COMMITTED_RUNS, "*-docker-*")))])
 
 
 def rows(stored: Iterable[StoredRun]) -> Iterator[str]:
@@ -44,11 +45,13 @@ def _row(found: StoredRun, remark: str) -> str:
 def vm_table() -> str:
     """Return a table of the scenarios that ran on VMs, with the duration of each run, oldest first."""
     seconds: dict[str, list[str]] = {}
-    for path in sorted(store.COMMITTED_RUNS.glob("*-libvirt-*.json")):
-        for record in read_run(path).scenarios:
+    for path in list_run_files(store.COMMITTED_RUNS, "*-libvirt-*"):
+        stored = read_run(path)
+        for record in stored.scenarios:
             if record.status in FINISHED_STATUSES:
                 ended = "" if record.status == "passed" else f" ({record.status})"
-                seconds.setdefault(record.name, []).append(f"[{record.lasted:.0f}](results/{path.name}){ended}")
+                link = f"[{record.lasted:.0f}](results/{stored.run.id}.json)"
+                seconds.setdefault(record.name, []).append(link + ended)
     return "\n".join(
         ["| scenario | seconds |", "|---|---|", *(f"| `{n}` | {', '.join(t)} |" for n, t in seconds.items())]
     )

@@ -1,4 +1,4 @@
-"""MkDocs hooks: add the pages that are not committed, and a page for each linked file outside `docs/`."""
+"""MkDocs hooks: add the generated pages, the stored runs, and a page for each linked file outside `docs/`."""
 
 import os
 import re
@@ -16,6 +16,7 @@ from claims_pages.markdown import as_markdown
 from nightly import record as slow_tests
 from nightly.upgrades import page as upgrades_page, record as upgrades_record
 from swarmdrill._internal.reports.results import store
+from swarmdrill._internal.reports.results.run_files import list_run_files, read_run_bytes
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -72,6 +73,8 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
         add(name, content)
     for name, source in OUTSIDE_SOURCES.items():
         add(name, source.read_text(encoding="utf-8"))
+    for run in list_run_files(store.COMMITTED_RUNS):
+        files.append(File.generated(config, _site_uri(run), content=read_run_bytes(run)))
     linked = {path for file in files.documentation_pages() for path in _linked_paths(file)}
     for path in sorted({each for target in linked for each in _with_example_files(target)}):
         add(_copy_uri(path), _render_copy(path))
@@ -126,7 +129,11 @@ def _resolve(file: File, link: str) -> Path:
 
 def _needs_copy(path: Path) -> bool:
     is_published = path.is_relative_to(DOCS) and not path.is_relative_to(SITE)
-    return not is_published and path not in OUTSIDE_SOURCES.values()
+    return not is_published and not _is_stored_run(path) and path not in OUTSIDE_SOURCES.values()
+
+
+def _is_stored_run(path: Path) -> bool:
+    return path.parent == store.COMMITTED_RUNS and path.suffix == ".gz"
 
 
 def _site_uri(path: Path) -> str:
@@ -134,6 +141,8 @@ def _site_uri(path: Path) -> str:
     for name, source in OUTSIDE_SOURCES.items():
         if source == path:
             return name
+    if _is_stored_run(path):
+        return f"results/{path.stem}"  # uncompressed, so that a browser shows it
     return _copy_uri(path) if _needs_copy(path) else path.relative_to(DOCS).as_posix()
 
 

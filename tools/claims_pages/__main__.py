@@ -1,4 +1,4 @@
-"""Regenerate what is derived from `docs/results`: `python -m claims_pages`, which `make pages` runs."""
+"""Regenerate what is derived from `tools/runs`: `python -m claims_pages`, which `make pages` runs."""
 
 from claims_pages import summary, track_record
 from swarmdrill._internal.reports.results import scenario_durations, store

@@ -2,5 +2,5 @@
 
 Start reading at `simulation.Simulation`. An unknown command raises `client.NotSimulated` and is recorded in
 `Simulation.unknown_commands`, so no answer is accidental. Docker's messages come from docs/docker-behaviour.md and
-docs/results.
+tools/runs.
 """

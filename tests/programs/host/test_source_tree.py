@@ -24,15 +24,17 @@ def package(tmp_path: Path) -> Path:
 @pytest.mark.parametrize(
     ("changed", "clean"),
     [
-        ("docs/results/run.json", True),
+        ("docs/measured/slow-tests.json", True),
+        ("tools/runs/run.json.gz", True),
+        ("tools/new.py", False),
         ("harness/package/__init__.py", False),
         ("new.py", False),
         ("harness/docs", False),
     ],
 )
-def test_only_changes_outside_docs_make_the_tree_dirty(package: Path, changed: str, clean: bool) -> None:
+def test_only_changes_outside_docs_and_runs_make_the_tree_dirty(package: Path, changed: str, clean: bool) -> None:
     assert facts.read_source_tree(package)["clean"] is True
     path = package.parents[1] / changed
-    path.parent.mkdir(exist_ok=True)
+    path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text("x")
     assert facts.read_source_tree(package)["clean"] is clean

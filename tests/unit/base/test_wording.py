@@ -54,7 +54,7 @@ def test_a_trial_survives_a_rewording_but_not_a_change_of_its_claim():
 
     This one has an older wording of claim D6. It still counts, unless D6 now says something else.
     """
-    stored = read_run(store.COMMITTED_RUNS / "20261225T214015Z-docker-26.1.5-c26427.json")
+    stored = read_run(store.COMMITTED_RUNS / "20261225T214015Z-docker-26.1.5-c26427.json.gz")
     record = next(each for each in stored.scenarios if each.name == "restore-one[leader]")
     current_text = all_claims()["D6"].text
     stored_text = next(each.text for each in record.verdicts if each.claim == "D6")

@@ -126,7 +126,7 @@ def test_a_leader_that_commits_nothing_is_stuck(cluster: Cluster, monkeypatch: p
 
 
 def test_write_is_retried_after_a_lost_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A new leader can be replaced at once: docs/results/20261221T030933Z-docker-26.1.5-202d18.json."""
+    """A new leader can be replaced at once: tools/runs/20261221T030933Z-docker-26.1.5-202d18.json.gz."""
     create = objects.create_config
     refusals = ["rpc error: code = Unknown desc = node lost leader status"]
 

@@ -203,7 +203,7 @@ def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
 def test_timeline_picture_matches_the_linked_run() -> None:
     markdown = (store.DOCS / "evidence" / "recovery.md").read_text(encoding="utf-8")
     # The page has one picture, followed by a link to the stored run that it shows.
-    ((picture, run),) = re.findall(r"\(\.\./(images/\S+\.svg)\).*?\(\.\./(results/\S+\.json)\)", markdown, re.DOTALL)
+    ((picture, run),) = re.findall(r"\(\.\./(images/\S+\.svg)\).*?\(\.\./(\S+\.json\.gz)\)", markdown, re.DOTALL)
     (trial,) = (each for each in read_run(SITE.parent / run).scenarios if each.name == TIMED_RESTORE_SCENARIO)
     restore_timing = trial.times[-1]
     svg = (SITE.parent / picture).read_text(encoding="utf-8")

@@ -55,7 +55,7 @@ LEADER = ("manager2", "Leader")
 def test_join_fails_if_quorum_is_lost_after_the_newcomer_was_reachable() -> None:
     """The first node list looks healthy, so the check must keep watching.
 
-    A real leader lasted 13 s after such a join: docs/results/20261217T203510Z-docker-26.1.5-f3b262.json.
+    A real leader lasted 13 s after such a join: tools/runs/20261217T203510Z-docker-26.1.5-f3b262.json.gz.
     """
     is_working, evidence = check_join(node_list(LEADER, ("manager3", "Reachable")), DEADLINE_EXCEEDED, NO_LEADER)
     assert not is_working

@@ -251,7 +251,7 @@ def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> N
 
 
 def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_discovery_claim(lab: SimulatedLab) -> None:
-    """Tasks resolve each other at once, as in docs/results/20261218T165233Z-docker-26.1.5-7d84a3.json."""
+    """Tasks resolve each other at once, as in tools/runs/20261218T165233Z-docker-26.1.5-7d84a3.json.gz."""
     lab.run_full_restart(leave_healthy)
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.HELD,
@@ -263,7 +263,7 @@ def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_disco
 def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_claim_unknown(lab: SimulatedLab) -> None:
     """Two nodes keep rejecting tasks, even after their stale interfaces are removed, so discovery cannot be tested.
 
-    This happened in docs/results/20261217T203510Z-docker-26.1.5-f3b262.json, where the scenario came to no verdict.
+    This happened in tools/runs/20261217T203510Z-docker-26.1.5-f3b262.json.gz, where the scenario came to no verdict.
     """
     lab.swarm.interface_removal_helps = False
     with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):

@@ -68,9 +68,9 @@ def dependency_versions() -> dict[str, str]:
 
 
 class SourceTree(TypedDict):
-    """The code's Git `commit` ("" if unknown), and whether the tree is `clean` outside docs/ (None if unknown).
+    """The code's Git `commit` ("" if unknown), and whether the tree is `clean` (None if unknown).
 
-    docs/ is ignored because results and nightly reports, even unfinished ones, are stored there.
+    docs/ and tools/runs/ are ignored, because results and nightly reports, even unfinished ones, are stored there.
     """
 
     commit: str
@@ -82,7 +82,7 @@ def read_source_tree(package: Path) -> SourceTree:
     git = ["git", "-C", str(package)]
     if not tools.command_output([*git, "ls-files", "--error-unmatch", "__init__.py"]):
         return {"commit": "", "clean": None}
-    pathspec = ("--", ":/", ":(top,exclude)docs")
+    pathspec = ("--", ":/", ":(top,exclude)docs", ":(top,exclude)tools/runs")
     # --branch always prints a line, which distinguishes a clean tree from a failed git.
     status = tools.command_output([*git, "status", "--porcelain", "--branch", *pathspec]).splitlines()
     return {

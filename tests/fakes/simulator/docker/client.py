@@ -14,7 +14,7 @@ from fakes.simulator.wal import Change, Object
 if TYPE_CHECKING:
     from fakes.simulator.simulation import Simulation
 
-# Real engines' messages, from docs/docker-behaviour.md and docs/results.
+# Real engines' messages, from docs/docker-behaviour.md and tools/runs.
 LEADERLESS = (
     "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are "
     "online. Make sure more than half of the managers are online."

@@ -68,7 +68,7 @@ def docs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def run_claims(tmp_path: Path, *arguments: str) -> int:
-    """Run `swarmdrill claims`. It reads committed runs in docs/results, and local ones in reports/results."""
+    """Run `swarmdrill claims`. It reads committed runs in tools/runs, and local ones in reports/results."""
     return main.main(["claims", f"--reports-dir={tmp_path / 'reports'}", *arguments])
 
 
@@ -158,7 +158,7 @@ def test_the_committed_summary_is_current() -> None:
 
 
 def test_shipped_durations_and_frequencies_match_the_stored_runs() -> None:
-    """After changing docs/results, run `make pages`."""
+    """After changing tools/runs, run `make pages`."""
     assert scenario_durations.DURATIONS_FILE.read_text(encoding="utf-8") == scenario_durations.generate_durations_json(
         results_store.COMMITTED_RUNS
     )

@@ -28,6 +28,7 @@ from swarmdrill._internal.reports.results.records import (
     read_run,
     write_run,
 )
+from swarmdrill._internal.reports.results.run_files import list_run_files, read_run_bytes
 from swarmdrill._internal.reports.results.scenario_durations import longest_seconds
 from swarmdrill._internal.reports.results.store import COMMITTED_RUNS
 
@@ -120,9 +121,9 @@ def remove_added_fields(scenario: dict[str, Any], *, original: dict[str, Any]) -
             del verdict["text"]
 
 
-@pytest.mark.parametrize("path", sorted(COMMITTED_RUNS.glob("*.json")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_run_files(COMMITTED_RUNS), ids=lambda path: path.stem)
 def test_committed_run_matches_the_schema_and_survives_a_round_trip(path: Path, tmp_path: Path) -> None:
-    document = json.loads(path.read_text(encoding="utf-8"))
+    document = json.loads(read_run_bytes(path))
     schema_validator().validate(document)
     rewritten = json.loads(write_run(read_run(path), tmp_path).read_text(encoding="utf-8"))
     # Reading renames old scenarios and fills in newer fields. Apart from that, the document must be unchanged.
@@ -136,9 +137,10 @@ def test_committed_run_matches_the_schema_and_survives_a_round_trip(path: Path, 
     assert rewritten == document
 
 
-def test_committed_runs_exist() -> None:
+def test_committed_runs_exist_and_are_compressed() -> None:
     # A lower bound, so that the test above cannot pass by finding no files.
-    assert len([*COMMITTED_RUNS.glob("*.json")]) >= 22
+    assert len(list_run_files(COMMITTED_RUNS)) >= 22
+    assert [*COMMITTED_RUNS.glob("*.json")] == [], "run: gzip -n tools/runs/*.json"
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""If a claim is expected to hold only in some runs, the runs in docs/results must show it both held and refuted.
+"""If a claim is expected to hold only in some runs, the runs in tools/runs must show it both held and refuted.
 
 A claim is a statement about Docker that scenarios check. The matrix has a row per claim, built from the stored runs.
 """

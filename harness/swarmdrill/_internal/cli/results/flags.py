@@ -56,7 +56,7 @@ class ClaimsOptions(Options):
 
 def add_claims_arguments(parser: argparse.ArgumentParser) -> None:
     results_help = message(
-        "directory of stored runs; may be repeated (default: docs/results, plus results/ in the reports directory)"
+        "directory of stored runs; may be repeated (default: tools/runs, plus results/ in the reports directory)"
     )
     add_path(parser, "--results", "DIR", results_help, action="append")
     add_path(parser, "--out", "DIR", message("output directory (default: claims/ in the reports directory)"))

@@ -11,6 +11,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from swarmdrill._internal.reports.results.precedence import trial_verdict
 from swarmdrill._internal.reports.results.records import SCHEMA, RunRecord, StoredRun, read_run
+from swarmdrill._internal.reports.results.run_files import list_run_files, read_run_bytes
 
 _SCHEMA_VERSION = 4  # an index with any other version is rebuilt
 # `run` has the fields of `IndexedRun`, some under other names: made_of is the commit, machines the lab setup, part the
@@ -84,7 +85,7 @@ class RunIndex:
 
     def update(self, directories: Iterable[Path]) -> None:
         """Index new and changed files, and drop runs not in `directories`. Raises UsageProblem for an invalid file."""
-        stats = {str(path): path.stat() for each in directories for path in each.glob("*.json")}
+        stats = {str(path): path.stat() for each in directories for path in list_run_files(each)}
         disk_stamps = {path: f"{stat.st_mtime_ns} {stat.st_size}" for path, stat in stats.items()}
         indexed_stamps = dict(self._database.execute("SELECT path, stamp FROM run"))
         with self._database:
@@ -134,7 +135,7 @@ class RunIndex:
 def _read_summary(path: Path) -> _RunSummary | StoredRun:
     """Read a run without its results, which are slow to parse. Falls back to `read_run` for its error message."""
     with suppress(OSError, ValidationError):
-        summary = _SUMMARY_ADAPTER.validate_json(path.read_bytes())
+        summary = _SUMMARY_ADAPTER.validate_json(read_run_bytes(path))
         if summary.schema == SCHEMA:
             return summary
     return read_run(path)

@@ -29,6 +29,7 @@ from swarmdrill._internal.base.serialization import (
 )
 from swarmdrill._internal.base.statistics import Trial
 from swarmdrill._internal.reports.results.names import current_name, find_version_change
+from swarmdrill._internal.reports.results.run_files import read_run_bytes
 from swarmdrill._internal.reports.results.run_plan import ProfileRecord, ShardRecord
 
 SCHEMA = 1
@@ -275,7 +276,7 @@ def read_run(path: Path) -> StoredRun:
 
 def _read_json(path: Path) -> object:
     try:
-        return json.loads(path.read_bytes().decode())
+        return json.loads(read_run_bytes(path).decode())
     except OSError as error:
         reason = error.strerror or str(error)
         raise UsageProblem(message("{path} cannot be read: {problem}", path=path, problem=reason)) from None

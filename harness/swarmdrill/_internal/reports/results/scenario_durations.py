@@ -9,8 +9,9 @@ from pathlib import Path
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.settings import PROVIDERS
 from swarmdrill._internal.reports.results.records import read_run
+from swarmdrill._internal.reports.results.run_files import list_run_files
 
-# Seconds by provider and scenario name. `make pages` generates it from `docs/results`.
+# Seconds by provider and scenario name. `make pages` generates it from `tools/runs`.
 DURATIONS_FILE = Path(__file__).with_name("seconds.json")
 
 
@@ -37,7 +38,7 @@ def longest_seconds(directories: Iterable[Path], provider: str, max_trials: int 
     seconds: dict[str, float] = {}
     for directory in directories:
         trial_counts: Counter[str] = Counter()
-        for path in sorted(directory.glob(f"*Z-{provider}-*.json"), reverse=True):
+        for path in reversed(list_run_files(directory, f"*Z-{provider}-*")):
             try:
                 stored = read_run(path)
             except UsageProblem:

@@ -9,10 +9,11 @@ from swarmdrill._internal.reports.results import ledger, source_digests
 from swarmdrill._internal.reports.results.claims import all_claims
 from swarmdrill._internal.reports.results.matrix import Matrix, build_matrix
 from swarmdrill._internal.reports.results.records import read_run
+from swarmdrill._internal.reports.results.run_files import list_run_files
 
-# Exists only in a checkout: the wheel has neither documentation nor stored runs.
-DOCS = (locations.CHECKOUT or locations.PACKAGE_DIRECTORY) / "docs"
-COMMITTED_RUNS = DOCS / "results"  # local runs are in the reports directory instead
+DOCS = locations.manual_directory()
+# Only a checkout has these runs. Local ones are in the reports directory instead.
+COMMITTED_RUNS = (locations.CHECKOUT or locations.PACKAGE_DIRECTORY) / "tools" / "runs"
 
 
 def load_matrix(directories: Iterable[Path], procedure: str = PROCEDURES[0]) -> Matrix:
@@ -23,7 +24,7 @@ def load_matrix(directories: Iterable[Path], procedure: str = PROCEDURES[0]) -> 
 def load_ledger(directories: Iterable[Path]) -> tuple[ledger.LedgerEntry, ...]:
     """Load the runs, oldest first, and mark each result as current or outdated. Raises UsageProblem for a bad file."""
     run_dirs = list(directories)
-    runs_by_path = {path: read_run(path) for directory in run_dirs for path in sorted(directory.glob("*.json"))}
+    runs_by_path = {path: read_run(path) for directory in run_dirs for path in list_run_files(directory)}
     # A result is current while its scenario keeps its revision number or source digest. The sources of users' own
     # scenarios, which only local runs have, are not available, so their newest run counts as current.
     local_runs = [each for path, each in runs_by_path.items() if path.parent != COMMITTED_RUNS]
