@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from nightly import plugin, record, suites
-from product import upgrade_replays
+from product import replays, upgrade_replays, verify_replays
 from product.checkout import ROOT
 from product.running import Product
 
@@ -65,14 +65,17 @@ def _find_case(name: str, items: list[pytest.Item]) -> list[pytest.Item]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
-    """Once a test has passed, replay each upgrade that it has rehearsed. `--save-recordings` keeps them."""
+    """Once a test has passed, replay its runs of `upgrade` and `verify --drill`. `--save-recordings` keeps them."""
     result = yield
     product = pyfuncitem.funcargs.get("product")
-    if isinstance(product, Product) and product.rehearsals:
+    if isinstance(product, Product):
         for rehearsal in product.rehearsals:
             upgrade_replays.require_same_decision(rehearsal)
+        for run in product.verifications:
+            assert verify_replays.replay(run.recording) == run.expected
         if pyfuncitem.config.getoption("save_recordings"):
-            upgrade_replays.save(product.rehearsals, pyfuncitem.name, product.tmp_path)
+            replays.save(product.rehearsals, upgrade_replays.REPLAYS, pyfuncitem.name, product.tmp_path)
+            replays.save(product.verifications, verify_replays.REPLAYS, pyfuncitem.name, product.tmp_path)
     return result
 
 

@@ -12,7 +12,9 @@ from pathlib import Path
 
 from product.checkout import BIN, PROVIDER, ROOT, SECONDS
 from product.leftovers import machines
-from product.upgrade_replays import Rehearsal, find_rehearsals
+from product.replays import Replay
+from product.upgrade_replays import find_rehearsals
+from product.verify_replays import find_runs
 
 
 @dataclass
@@ -122,7 +124,8 @@ class Product:
 
     tmp_path: Path
     runs: list[Run] = field(default_factory=list)
-    rehearsals: list[Rehearsal] = field(default_factory=list)  # of `upgrade`; conftest.py replays them
+    rehearsals: list[Replay] = field(default_factory=list)  # of `upgrade`; conftest.py replays them
+    verifications: list[Replay] = field(default_factory=list)  # likewise, of `verify --drill`
 
     def scenarios(self, *arguments: str, **environment: str) -> Run:
         """Start pytest without waiting for it."""
@@ -185,6 +188,8 @@ class Product:
         )
         if arguments[:1] == ("upgrade",):
             self.rehearsals += find_rehearsals(_find_reports_dir(arguments), since=started)
+        if arguments[:1] == ("verify",):
+            self.verifications += find_runs(_find_reports_dir(arguments), since=started)
         return process
 
 

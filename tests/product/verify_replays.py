@@ -1,20 +1,17 @@
-"""Replay each run of `verify --drill` in a lab test, and save its recording for the unit tests."""
+"""Replay each run of `verify --drill` in a lab test."""
 
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from product.checkout import ROOT
+from product.replays import Replay
 from swarmdrill._internal.commands.verify.drill.recording import read_backup_recordings
 from swarmdrill._internal.commands.verify.drill.verdict import judge_backup
 from swarmdrill._internal.reports.evidence import find_observations
 
-
-@dataclass(frozen=True)
-class Run:
-    recording: bytes
-    expected: dict[str, Any]  # what the command reported, in the form of `replay`
+REPLAYS = ROOT / "tests/unit/commands/verify/drill/replays"
 
 
 def replay(content: bytes) -> dict[str, Any]:
@@ -28,7 +25,7 @@ def replay(content: bytes) -> dict[str, Any]:
     }
 
 
-def find_runs(reports: Path, since: float = 0) -> Iterator[Run]:
+def find_runs(reports: Path, since: float = 0) -> Iterator[Replay]:
     """Yield the run that has ended in this reports directory since that Unix time, if there is one."""
     file = reports / "verification.json"
     if not file.exists() or file.stat().st_mtime < since:
@@ -41,4 +38,4 @@ def find_runs(reports: Path, since: float = 0) -> Iterator[Run]:
         "findings": sorted({finding["id"] for finding in result["findings"]}),
         "missing_proof": [[proof["name"], proof["ruling"]] for proof in result["missing_proof"]],
     }
-    yield Run(observations.read_bytes(), expected)
+    yield Replay(observations.read_bytes(), expected)

@@ -10,6 +10,7 @@ from nightly.processes import run_logged
 from nightly.real_backups.cases import read_cases
 from nightly.real_backups.running import run_case
 from product.checkout import PROVIDER
+from product.verify_replays import find_runs
 
 pytestmark = [
     pytest.mark.nightly,
@@ -40,6 +41,7 @@ def source_of(tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", read_cases())
-def test_backup_gets_its_findings_and_leaks_nothing(name, source_of, tmp_path, saves_recordings):
+def test_backup_gets_its_findings_and_leaks_nothing(name, source_of, tmp_path, product):
     case = read_cases()[name]
-    assert [*run_case(case, source_of(case.project), tmp_path / name, save_recording=saves_recordings)] == []
+    assert [*run_case(case, source_of(case.project), tmp_path / name)] == []
+    product.verifications += find_runs(tmp_path / name / "reports")

@@ -1,6 +1,5 @@
 """Restore a good or broken backup with `verify --drill`, and search its reports for planted data."""
 
-import gzip
 import json
 import os
 import shutil
@@ -9,11 +8,11 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from nightly.real_backups.cases import RECORDINGS, Case, find_leaks, fingerprint_tree
+from nightly.real_backups.cases import Case, find_leaks, fingerprint_tree
 from nightly.real_backups.collector import collecting_traces
 
 
-def run_case(case: Case, source: Path, directory: Path, *, save_recording: bool) -> Iterator[str]:
+def run_case(case: Case, source: Path, directory: Path) -> Iterator[str]:
     """Verify a damaged copy of the backup in `source`, and yield what is wrong with the run."""
     backup, reports, terminal = directory / "backup", directory / "reports", directory / "terminal.txt"
     traces, metrics = directory / "traces.bin", directory / "metrics.prom"
@@ -37,7 +36,3 @@ def run_case(case: Case, source: Path, directory: Path, *, save_recording: bool)
     yield from (f"the private log lacks: {each}" for each in case.private if each not in private_log)
     if fingerprint_tree(backup) != before:
         yield "the backup has changed"
-    # A failed step ends the run before any observation.
-    if save_recording and "step-failed" not in case.expect:
-        content = gzip.compress((reports / "observations.json").read_bytes(), mtime=0)
-        (RECORDINGS / f"{case.name}.json.gz").write_bytes(content)

@@ -184,7 +184,7 @@ def test_verdict_is_unknown_without_an_observation():
 
 
 @pytest.mark.parametrize("file", sorted(RECORDINGS.glob("*.json.gz")), ids=lambda each: each.name)
-def test_recorded_case_gets_its_expected_findings(file):
+def test_recording_without_ages_and_nights_gets_its_expected_findings(file):
     recorded_case = read_cases()[file.name.removesuffix(".json.gz")]
     (recording,) = read_backup_recordings(gzip.decompress(file.read_bytes()))
     judgement = judge_backup(recording, BackupPolicy())
