@@ -19,6 +19,7 @@ from swarmdrill._internal.cli.upgrade.next_step import format_next_step
 from swarmdrill._internal.cli.upgrade.own_swarm import OwnSwarm
 from swarmdrill._internal.cli.upgrade.verdict_summary import summarize_checks
 from swarmdrill._internal.cli.verify import reading, unlock
+from swarmdrill._internal.commands.upgrade.offline_verdict import judge_checks
 from swarmdrill._internal.commands.upgrade.preflight.checks import (
     Check,
     CheckResult,
@@ -30,7 +31,7 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import (
 from swarmdrill._internal.commands.upgrade.preflight.configuration import check_without_engine
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts, engine_version
 from swarmdrill._internal.commands.upgrade.preflight.sources.backup import read_backups
-from swarmdrill._internal.commands.upgrade.report.checks import exit_status, format_answer, format_checks
+from swarmdrill._internal.commands.upgrade.report.checks import format_answer, format_checks
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.commands.upgrade.risks.blind_spots import check_outside_clients, list_blind_spots
 from swarmdrill._internal.commands.upgrade.risks.matching import (
@@ -82,7 +83,7 @@ def run(options: UpgradeOptions, settings: Settings) -> ExitStatus:
     swarms = [*drill_stacks, *read_sources(options)]
     results = run_checks(options, settings, [target_version] if target_version else [], swarms)
     results += check_current_version_known(results)
-    status = exit_status(results)
+    status = judge_checks(results)
     lines = [
         *format_answer(results, target_version),
         *format_checks(results, show_passed=options.verbose),

@@ -7,11 +7,11 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.text import collapse_whitespace
 from swarmdrill._internal.cli.command_result import CommandResult, format_json
+from swarmdrill._internal.commands.upgrade.offline_verdict import judge_checks
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult
 from swarmdrill._internal.commands.upgrade.report.checks import (
     MINOR_SCOPES,
     RESULT_SYMBOLS,
-    exit_status,
     format_answer,
     summarize_minor_risks,
 )
@@ -30,7 +30,7 @@ def summarize_checks(checks: Sequence[Check], target_version: str, terminal_text
     ]
     reasons += summarize_minor_risks((each.id, each.scope) for each in checks)
     document = {
-        "exit_code": int(exit_status(checks)),
+        "exit_code": int(judge_checks(checks)),
         "target": target_version or None,
         "checks": [*map(_as_json, checks)],
     }

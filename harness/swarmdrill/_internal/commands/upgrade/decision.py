@@ -4,7 +4,7 @@ The command, its JUnit case and the replays all call `decide`.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from swarmdrill._internal.base.errors import ExitStatus
@@ -147,6 +147,11 @@ def has_no_decision(results: UpgradeResults) -> bool:
     """Whether the session was interrupted or has rejected the request, without an error that explains it."""
     is_aborted = results.session and results.session.status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED)
     return bool(is_aborted) and not _find_start_error(results)
+
+
+def worst_decision(decisions: Iterable[Decision]) -> Decision:
+    """Return the decision of several rehearsals. A NO-GO outweighs an unknown result."""
+    return max(decisions, key=(Decision.GO, Decision.UNKNOWN, Decision.NO_GO).index)
 
 
 def _find_start_error(results: UpgradeResults) -> Message:

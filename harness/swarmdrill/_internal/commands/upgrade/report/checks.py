@@ -8,6 +8,7 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.text import wrap_to_width
+from swarmdrill._internal.commands.upgrade.offline_verdict import judge_checks
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskMatch, RiskScope
 from swarmdrill._internal.commands.upgrade.risks.matching import COVERAGE_CHECK_ID
 from swarmdrill._internal.commands.upgrade.risks.target_advice import ADVISED_VERSION_CHECK_ID
@@ -38,18 +39,11 @@ def summarize_minor_risks(risks: Iterable[tuple[str, RiskScope | None]]) -> Iter
         yield message("Already in your current version: {rules:,}", rules=existing)
 
 
-def exit_status(checks: Sequence[Check]) -> ExitStatus:
-    """Return FAILED on an error, and LAB_BROKE (unknown) if the rules do not cover the target."""
-    if any(each.result is CheckResult.ERROR for each in checks):
-        return ExitStatus.FAILED
-    return ExitStatus.LAB_BROKE if any(each.id == COVERAGE_CHECK_ID for each in checks) else ExitStatus.GOOD
-
-
 def format_answer(checks: Sequence[Check], target_version: str) -> Iterator[str]:
     """Yield the opening lines, which say whether the upgrade can go ahead. `target_version` may be empty."""
     verdict = _upgrade_verdict(checks, target_version)
     defaults = [check for check in checks if check.scope is RiskScope.DEFAULT]
-    if defaults and exit_status(checks) is ExitStatus.GOOD:
+    if defaults and judge_checks(checks) is ExitStatus.GOOD:
         verdict = message("{verdict} Changed defaults to review: {number}.", verdict=verdict, number=len(defaults))
     yield from _wrap(verdict, first_indent="", indent="  ")
 
