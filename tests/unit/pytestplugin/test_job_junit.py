@@ -35,7 +35,6 @@ def test_outcome(disaster, pytestconfig, monkeypatch):
     if disaster == "swarm-left":
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, unknown_causes=["Strict mode requires evidence"])
     monkeypatch.setattr(certify, "run_drill", lambda *_, **__: outcome)
-    monkeypatch.setattr(certify, "_with_lab_notes", lambda *_: outcome)
     monkeypatch.setattr(certify, "_timeline", lambda _: None)
     certify.test_disaster(MagicMock(), disaster, pytestconfig, MagicMock())
 """

@@ -9,10 +9,15 @@ from fakes.simulator.commands.database_drill import FAIL, PASS, Drill
 from fakes.simulator.commands.project import simulated_project
 from fakes.simulator.commands.traffic import FakeTraffic
 from swarmdrill._internal.agent.protocol import CopyReport
+from swarmdrill._internal.base.errors import LabBroken
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.certify.certificate import metrics, page, summary
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER, build_certificate
 from swarmdrill._internal.commands.certify.certificate.proof import add_missing_proof
+from swarmdrill._internal.execution import network
+from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.judge.results import Coverage, CoverageRow
+from swarmdrill._internal.judge.verdict import judge
 from swarmdrill._internal.reports.metrics_file import MetricsFile
 from swarmdrill._internal.request.drill_file import Disaster, read_drill
 
@@ -147,3 +152,13 @@ def test_traffic_must_work_again(drill, status, accepted, verdict):
     assert certificate.verdict == verdict
     assert unproven_metric(certificate) == status
     assert "Back  database app_db" in text
+
+
+def test_firewall_that_did_not_stay_in_place_is_a_doubt_in_the_recording(drill, monkeypatch):
+    def read_blocked(_):
+        raise LabBroken(message("the firewall has stopped"))
+
+    monkeypatch.setattr(network, "read_blocked", read_blocked)
+    assert drill.run(version=2) == ["unknown"]
+    (recording,) = read_recordings(f"[{drill.outcome.recording}]".encode())
+    assert judge(recording).doubts == drill.outcome.unknown_causes == ("the firewall has stopped",)

@@ -10,6 +10,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli.certify.output import removed_disasters_message
 from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.commands.certify.certificate.document import CERTIFICATE_ADAPTER
+from swarmdrill._internal.commands.certify.run_verdict import judge_removed_disasters
 from swarmdrill._internal.reports.shards import batch
 from swarmdrill._internal.reports.shards.merged_batch import MergedBatch
 
@@ -27,9 +28,9 @@ def fail_jobs_with_removed_disasters(merged: MergedBatch, *directories: Path) ->
     # A killed batch has its certificates only in the directories of its jobs.
     job_directories = [job for directory in directories for job in (directory / batch.JOBS_DIR).glob("*/")]
     removed_by_name = files.find_removed_disasters(certificates.values(), *directories, *job_directories)
-    reasons = {}
+    jobs, reasons = dict(merged.jobs), {}
     for path, certificate in certificates.items():
         if disasters := removed_by_name.get(certificate.name):
             reasons[path] = message("{path}: {problem}", path=path.name, problem=removed_disasters_message(disasters))
-    failed = {path: replace(merged.jobs[path], status=ExitStatus.FAILED) for path in reasons}
-    return replace(merged, jobs={**merged.jobs, **failed}, failure_reasons=reasons)
+            jobs[path] = replace(jobs[path], status=judge_removed_disasters(jobs[path].status, disasters))
+    return replace(merged, jobs=jobs, failure_reasons=reasons)

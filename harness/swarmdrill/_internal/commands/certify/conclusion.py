@@ -6,11 +6,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from swarmdrill._internal.base import secret_values
-from swarmdrill._internal.base.errors import LabBroken
-from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.base.errors import LabBroken, UsageProblem
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.certify.empty_stores import list_empty_stores
 from swarmdrill._internal.commands.certify.missing_seed import describe_missing_seed
+from swarmdrill._internal.commands.certify.run_verdict import untested_disaster
 from swarmdrill._internal.data.inventory import find_objects_only_in_state
+from swarmdrill._internal.execution import network
 from swarmdrill._internal.execution.docker_failures import read_engine_logs
 from swarmdrill._internal.execution.health import read_drill_health
 from swarmdrill._internal.execution.steps import name_of, title_of
@@ -36,14 +38,16 @@ from swarmdrill._internal.judge.reasons import (
 from swarmdrill._internal.judge.recording import Recording
 from swarmdrill._internal.judge.store_notes import describe_deciding_queries
 from swarmdrill._internal.judge.verdict import judge
+from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline import backup_checks, recovery_objectives
 from swarmdrill._internal.pipeline.backup_transfer import TakenBackup
-from swarmdrill._internal.pipeline.context import Deployment, DrillContext
+from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
+from swarmdrill._internal.pipeline.monitoring.probes import list_unchecked_probes
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, StoredPhase, StoredStep
 from swarmdrill._internal.pipeline.proof_rule import read_policy
 from swarmdrill._internal.pipeline.recovery import list_not_checked
-from swarmdrill._internal.pipeline.step_needs import require_step_needs_met
+from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed, require_step_needs_met
 from swarmdrill._internal.preflight.share_checks import describe_storage
 from swarmdrill._internal.request.accept_rules import accepted_changes
 from swarmdrill._internal.request.disaster_traits import needs_swarm_restored
@@ -116,6 +120,28 @@ def _has_tested_state(context: DrillContext, disaster: DisasterName) -> bool:
     return needs_swarm_restored(disaster, len(context.cluster.managers), keeps_ids=context.spec.judge.ids == "same")
 
 
+def _read_firewall(request: DrillRequest, cluster: Cluster) -> tuple[Sequence[Message], Sequence[Message]]:
+    """Return the notes on the connections that the firewall blocked, and a doubt if it did not stay in place."""
+    try:
+        return network.describe_blocked_connections(cluster.lab, request.stacks), ()
+    except LabBroken as problem:
+        return (), [problem.message]
+
+
+def build_refusal(
+    problem: UsageProblem, request: DrillRequest, disaster: DisasterName, cluster: Cluster
+) -> DrillOutcome:
+    """Return the outcome of a lab that has rejected the request. Blocked connections may explain why."""
+    blocked_notes, firewall_doubts = _read_firewall(request, cluster)
+    return replace(
+        untested_disaster(disaster, [str(problem), *firewall_doubts]),
+        bad_request="\n".join([str(problem), *blocked_notes]),
+        has_unmet_need=isinstance(problem, UnmetStepNeed),
+        remarks=tuple(blocked_notes),
+        not_checked=tuple(list_unchecked_probes(request.drill.spec.probes, request.stacks)),
+    )
+
+
 def build_outcome(
     deployment: Deployment,
     disaster: DisasterName,
@@ -128,6 +154,8 @@ def build_outcome(
     checkpoints = journal.checkpoints
     policy = read_policy(context.declared)
     recording = _complete_recording(context, policy, measurements, engine_activity)
+    blocked_notes, firewall_doubts = _read_firewall(context.request, context.cluster)
+    recording = replace(recording, doubts=(*recording.doubts, *firewall_doubts))
     judgement = explain(judge(recording, policy), context, disaster)
     findings = judgement.findings
     journal.assumptions[:0] = describe_storage(context.declared, context.cluster)
@@ -166,11 +194,16 @@ def build_outcome(
             *dict.fromkeys(context.step_runner.remarks),
             *describe_deciding_queries(checkpoints),
             *describe_missing_seed(context.spec.data, checkpoints),
+            *blocked_notes,
         ),
         artifacts=dict(_archive_digests(journal.backups)) or None,
         seconds=round(seconds, 1),
         images=dict(deployment.image_ids) or None,
-        not_checked=[*list_not_checked(checkpoints), *accepted_changes(context.spec)],
+        not_checked=[
+            *list_not_checked(checkpoints),
+            *accepted_changes(context.spec),
+            *list_unchecked_probes(context.spec.probes, context.request.stacks),
+        ],
         unknown_causes=tuple(judgement.doubts),
         services=checkpoints[-1].service_task_counts() if checkpoints else (),
         nodes=checkpoints[-1].node_statuses() if checkpoints else (),

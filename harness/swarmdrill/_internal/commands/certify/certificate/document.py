@@ -14,6 +14,7 @@ from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.base.statistics import wilson_interval
 from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STATEMENT, NO_FAULTS_CAVEAT, count_unchecked
 from swarmdrill._internal.commands.certify.faults.outcome import FaultReport
+from swarmdrill._internal.commands.certify.run_verdict import judge_trials, untested_disaster
 from swarmdrill._internal.explain.step_errors import without_notices_of
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.database_results import DatabaseResult
@@ -311,7 +312,7 @@ def _summarize_trials(
 ) -> DisasterResult:
     """Combine the trials of one disaster. `trial_count` is the number that were planned."""
     completed = [each for each in outcomes if each.disaster == disaster]
-    last_trial = completed[-1] if completed else DrillOutcome(disaster, DrillVerdict.UNKNOWN)
+    last_trial = completed[-1] if completed else untested_disaster(disaster)
     verdicts = [each.verdict for each in completed]
     worst_trials = [each for each in completed if each.verdict is worst_verdict(verdicts)]
     worst_trial = max(worst_trials, key=lambda each: bool(each.step_errors), default=last_trial)
@@ -321,12 +322,11 @@ def _summarize_trials(
         step_errors = tuple(without_notices_of(step_errors, passed))
     causes = [cause for each in completed for cause in each.unknown_causes]
     if len(completed) < trial_count:  # a trial whose lab broke has no outcome
-        verdicts.append(DrillVerdict.UNKNOWN)
         relevant_errors = [each.message for each in errors if each.concerns(DISASTER_SCENARIO_ID, disaster.value)]
         causes += relevant_errors or [message("the run ended before this disaster was tested")]
     return DisasterResult(
         disaster=disaster,
-        verdict=worst_verdict(verdicts),
+        verdict=judge_trials(verdicts, trial_count),
         trials=len(completed),
         measured=tuple(each.measured for each in completed),
         phases=last_trial.phases,

@@ -4,6 +4,7 @@ import math
 from collections.abc import Mapping, Sequence
 
 from swarmdrill._internal.commands.certify.certificate.listing import ListedCertificate, ListedDisaster
+from swarmdrill._internal.commands.certify.run_verdict import judge_superseded
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.reports.metrics_file import MetricsFile
 
@@ -43,12 +44,12 @@ def add(
         is_superseded = latest.issued.timestamp() < undecided_since
         put("last_run_timestamp_seconds", latest.issued.timestamp(), drill=drill)
         put("unproven", len(latest.missing_proof or latest.unproven), drill=drill)
-        verdict = _current_verdict(latest.verdict, is_superseded=is_superseded)
+        verdict = judge_superseded(latest.verdict, is_superseded=is_superseded)
         for possible in DrillVerdict:
             put("verdict", verdict is possible, drill=drill, verdict=possible.value)
         for result in _newest_results([certificate for certificate in certificates if certificate.name == drill]):
             labels = {"drill": drill, "disaster": result.disaster.value}
-            verdict = _current_verdict(result.verdict, is_superseded=is_superseded)
+            verdict = judge_superseded(result.verdict, is_superseded=is_superseded)
             put("restores", verdict is DrillVerdict.RESTORES, **labels)
             for possible in DrillVerdict:
                 put("disaster_verdict", verdict is possible, **labels, verdict=possible.value)
@@ -57,10 +58,6 @@ def add(
                 put("rto_seconds", measured.rto, **labels)
             if measured and measured.rpo is not None:
                 put("rpo_seconds", measured.rpo, **labels)
-
-
-def _current_verdict(verdict: DrillVerdict, *, is_superseded: bool) -> DrillVerdict:
-    return DrillVerdict.UNKNOWN if is_superseded and verdict is DrillVerdict.RESTORES else verdict
 
 
 def _newest_results(certificates: Sequence[ListedCertificate]) -> list[ListedDisaster]:
