@@ -550,10 +550,10 @@ class Query(_Section):
     """The volume or bind mount that holds that data, or its path in the container. Optional if the service has only
     one."""
     min: float | None = Field(default=None, allow_inf_nan=False)
-    """For a real backup: the least number that it may print. `certify` ignores it."""
+    """For a real backup: the least number that it may print. `certify` and `upgrade` ignore it."""
     max_age: fields.Duration | None = None
-    """For a real backup: the greatest age of the time that it prints, in ISO 8601 or epoch seconds. `certify` ignores
-    it."""
+    """For a real backup: the greatest age of the time that it prints, in ISO 8601 or epoch seconds. `certify` and
+    `upgrade` ignore it."""
     name: _Name | None = None
     """Shown in reports instead of its position."""
     shell: bool = True
@@ -668,16 +668,18 @@ class Data(_Section):
     queries: list[Query] = []
     """Commands whose output must survive."""
     seed: list[DataStep] = []
-    """Writes test data once, after the deployment."""
+    """Writes test data once, after the deployment. `verify --drill` ignores it."""
     change: list[DataStep] = []
-    """Alters the data before each backup, and once more after the restore. `BACKUP` holds the backup's number."""
+    """Alters the data before each backup. `BACKUP` holds the backup's number. `certify` runs it once more after a
+    disaster's restore, and `verify --drill` ignores it."""
     exclude: list[fields.Text] = []
     """Volumes, bind mounts and images that need no backup. Such a store is not compared, but disasters still destroy
     it. If a query names it as its `volume`, only that query judges it."""
     ignore: list[fields.FilePattern] = []
     """Files and directories that are not compared, as patterns for a name or a path in the volume."""
     traffic: list[TrafficStep] = []
-    """Steps that repeat from the seed until the disaster, as users would. They are tried again after the restore."""
+    """Steps that repeat from the seed until the disaster, as users would. They are tried again after the restore
+    of a disaster or of an upgrade's rollback. `verify --drill` ignores them."""
     accept_unproven: list[Annotated[fields.Text, AfterValidator(fields.to_one_line)]] = []
     """The stores, databases, queries and traffic steps that may pass [without proof](docs/data.md#data-not-proven).
     Lost data still fails, and so does a real backup that is too old."""
@@ -712,7 +714,10 @@ class JudgeSection(_Section):
     """The rules of the comparison. With `ids: same`, objects must keep their ids. With `any`, only content counts."""
 
     ids: Literal["same", "any"] = "same"
-    """`any` accepts recreated objects with the same content and new IDs."""
+    """`any` accepts recreated objects with the same content and new IDs. `upgrade` applies it only to your own steps:
+    the lab's upgrade and rollback must keep every ID. For `verify --drill`, it helps to decide
+    [where the restore starts](docs/real-backups.md#where-the-restore-starts), and whether the backup holds the
+    managers' state."""
     stable_for: fields.Duration | None = None
     """The time that a task must stay up to count as stable. The default is 10 s after a restore or an upgrade, and 2 s
     after a backup. You can only raise it: do so for services that take longer to crash, and for slow one-shot tasks."""
@@ -722,7 +727,8 @@ class JudgeSection(_Section):
     accept: list[Annotated[str, AfterValidator(validate_accept_entry)]] = []
     """Fields that the procedure may change, such as `service/dump replicas`. A field is `replicas`, `labels`, or a path
     as a finding prints it, such as `Mounts[0].Source` or `Env.SITE_URL`. The swarm's own fields belong to `cluster`.
-    An entry can also [accept a loss](docs/drills.md#accept-a-loss), as in `directory-missing uploads`."""
+    An entry can also [accept a loss](docs/drills.md#accept-a-loss), as in `directory-missing uploads`.
+    It applies to `certify` and `upgrade`; `verify --drill` has no earlier state to compare with."""
 
 
 class Targets(_Section):
