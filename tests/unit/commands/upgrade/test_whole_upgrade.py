@@ -23,11 +23,14 @@ from product import upgrade_replays
 from swarmdrill._internal.agent.protocol import Definition
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.commands.upgrade import engines, rollback
+from swarmdrill._internal.commands.upgrade.decision import decide
 from swarmdrill._internal.commands.upgrade.engines import ENGINE_CHANGE
+from swarmdrill._internal.commands.upgrade.recording import read_recording
 from swarmdrill._internal.commands.upgrade.rollback import run_restore
 from swarmdrill._internal.data import tracker
 from swarmdrill._internal.data.provisioned_files import ProvisionedFiles
 from swarmdrill._internal.judge.failing_tasks import FailingTask, TaskState
+from swarmdrill._internal.judge.policy import STRICT
 from swarmdrill._internal.lab.machines.build import packages
 from swarmdrill._internal.lab.workload.objects import list_object_names
 from swarmdrill._internal.lab.workload.probes import ProbeService
@@ -481,6 +484,8 @@ def test_a_rollback_that_loses_a_detail_is_no_go_unless_accepted(upgrade, accept
     data = DATA | {"databases": ["db"], "seed": [*DATA["seed"], {"run": "add-order"}]}
     assert upgrade.run(data=data, judge={"accept": accepted})[0] == status
     assert "table orders differs in: comment" in json.dumps(upgrade.report["reasons" if status else "warnings"])
+    results, _ = read_recording((upgrade.project.directory / "reports/observations.json").read_bytes())
+    assert decide(results, STRICT).causes == ["no-way-back"]  # only the policy has accepted the loss
 
 
 @pytest.mark.parametrize(
