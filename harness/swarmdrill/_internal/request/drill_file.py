@@ -685,7 +685,7 @@ class Data(_Section):
     Lost data still fails, and so does a real backup that is too old."""
     may_shrink: list[fields.Text] = []
     """For a real backup: the stores and databases that [shrink by nature](docs/verify.md#compare-with-earlier-nights),
-    such as a queue. Their size is not judged."""
+    such as a queue. Their size is not judged, but their tables must not vanish."""
     backup_files: dict[fields.Text, BackupPatterns] = {}
     """For a real backup: one or more patterns for the files of each volume, bind mount or database, whose newest match
     [must be recent](docs/real-backups.md#check-that-every-part-is-recent). `certify` and `upgrade` ignore them."""

@@ -260,6 +260,7 @@ class TestSameDrill:
 
     def test_test_of_another_copy_leaves_the_nightly_runs_alone(self, night):
         night(70)
+        assert night(7, backup="last-year") == NOT_PROVEN
         assert night(7, ACCEPT, backup="last-year") == GOOD
         assert night(7, backup="last-year", fails=True) == FAILED
         assert night(7) == NOT_PROVEN

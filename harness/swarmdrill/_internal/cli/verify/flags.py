@@ -96,7 +96,7 @@ def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
     add_path(parser, "--metrics", "FILE", message("write the verdict as Prometheus metrics"))
     add_path(parser, "--drill", "FILE", message("restore the data too, with the restore steps of this drill file"))
     add_repeatable(parser, "--env", "NAME", message("with --drill: give the steps this variable from the environment"))
-    size_help = message("with --drill: take the new size of this store or database as its baseline")
+    size_help = message("with --drill: accept the loss or standstill last reported for this store or database")
     add_repeatable(parser, "--accept-size", "NAME", size_help)
     add_path(parser, "--key", "FILE", message("with --drill: private signing key (see `keygen`)"))
     add_flag(parser, "--check", message("with --drill: only validate the request; boot no lab, and sign nothing"))
