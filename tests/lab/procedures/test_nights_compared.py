@@ -2,6 +2,7 @@
 
 import io
 import json
+import shlex
 import sqlite3
 import tarfile
 from contextlib import closing
@@ -80,7 +81,7 @@ def write_backup(directory, *, version, tables):
     statements = [f"CREATE TABLE {name} AS SELECT n, {version} v FROM generate_series(1, 500) n;" for name in tables]
     (directory / "db.sql").write_text("\n".join(["CREATE TABLE starts (at timestamptz);", *statements]))
     with tarfile.open(directory / "uploads.tar", "w") as archive:
-        member = tarfile.TarInfo("scan.pdf")
+        member = tarfile.TarInfo("acme/scan.pdf")
         member.size = 1000
         archive.addfile(member, io.BytesIO(bytes([version]) * 1000))
     with closing(sqlite3.connect(directory / "notes.db")) as notes, notes:
@@ -95,11 +96,14 @@ def test_same_data_has_the_same_fingerprints_and_a_lost_table_is_not_proven(prod
     (project / "compose.yaml").write_text(STACK)
     (project / "drill.yaml").write_text(yaml.safe_dump(DRILL))
 
+    printed = []
+
     def verify(night, **contents):
         write_backup(project / night / "manager1", **contents)
         options = (f"--drill={project}/drill.yaml", f"--reports-dir={reports}")
         process = product.swarmdrill("verify", *options, str(project / night), seconds=1200)
         print(process.stdout, process.stderr)
+        printed.append(process.stdout)
         result = json.loads((reports / "verification.json").read_bytes())
         fingerprints = {size["name"]: {*size["fingerprints"]} for size in result["sizes"] if size["fingerprints"]}
         return process.returncode, fingerprints, result
@@ -113,3 +117,9 @@ def test_same_data_has_the_same_fingerprints_and_a_lost_table_is_not_proven(prod
     assert [missing["name"] for missing in result["missing_proof"]] == ["database app_db"]
     assert "acme_users: vanished" in Path(result["private_log"]).read_text()
     assert not any(b"acme" in file.read_bytes() for file in reports.rglob("*") if file.is_file())
+    assert [[*size["directories"].values()] for size in result["sizes"] if size["directories"]] == [[1], [1000]]
+
+    command = shlex.split(printed[-1].splitlines()[-1].partition("accept it: ")[2])
+    accepting = product.swarmdrill(*command[command.index("verify") :], seconds=300)
+    assert accepting.returncode == 0, accepting.stdout + accepting.stderr
+    assert "was not repeated" in accepting.stdout

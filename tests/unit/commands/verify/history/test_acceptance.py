@@ -80,6 +80,14 @@ class TestReport:
         before, after = (StoreSize("data (own files)", Unit.FILES, count, ("data",)) for count in (900, 1))
         assert compare([before], [after]).to_accept == ["data"]
 
+    def test_rotation_does_not_distract_from_an_emptied_table(self):
+        (rotated,) = compare([database(log_1=200, users=85)], [database(log_2=210, users=85)]).missing_proof
+        (both,) = compare([database(log_1=200, users=85)], [database(log_2=210, users=0)]).missing_proof
+        assert "rotation" in rotated.next_step
+        assert "rotation" not in both.next_step
+        assert "have vanished (tables: 1, rows: 200)" in both.describe()
+        assert "rows: 0, before: 85" in both.describe()
+
     def test_ignore_is_advised_before_may_shrink(self):
         (missing,) = compare([WHOLE], [CLEANED]).missing_proof
         assert missing.next_step.index("`ignore`") < missing.next_step.index("may_shrink")

@@ -177,7 +177,7 @@ def _list_missing_proof(
 ) -> Iterator[MissingProof]:
     name = label_store(size)
     if anomalies.losses:
-        why, next_step = _describe_losses(size, anomalies), _advise_on_losses(size, anomalies.losses)
+        why, next_step = _describe_losses(size, anomalies), _advise_on_losses(size, anomalies)
     elif size.ruling is not SizeRuling.UNKNOWN:
         why = next_step = NO_MESSAGE
     elif size.amount is None:
@@ -199,10 +199,14 @@ def _list_missing_proof(
         yield MissingProof(name, _describe_standstill(anomalies.standstill), next_step)
 
 
-def _advise_on_losses(size: StoreSize, losses: Sequence[Loss]) -> Message:
+def _advise_on_losses(size: StoreSize, anomalies: Anomalies) -> Message:
     advice = message("Check that the backup job still saves everything. If the change is right, accept it.")
-    if any(loss.amount is None for loss in losses):
+    losses = anomalies.losses
+    known = (anomalies.last_usual and anomalies.last_usual.parts) or {}
+    if all(loss.part in known and known[loss.part].family and not loss.amount for loss in losses):
         more = message("A rotation, in which the oldest tables go as new ones come, needs to be accepted only once.")
+    elif any(loss.amount is None for loss in losses):
+        return advice
     elif size.has_tables and any(loss.part for loss in losses):
         more = message(
             "If a table needs no backup, as one of sessions, add it to the database's `ignore`. "
@@ -214,13 +218,22 @@ def _advise_on_losses(size: StoreSize, losses: Sequence[Loss]) -> Message:
 
 
 def _describe_losses(size: StoreSize, anomalies: Anomalies) -> Message:
-    losses = anomalies.losses
-    if vanished := [loss for loss in losses if loss.amount is None]:
-        return message(
-            "Tables of the earlier nights have vanished (tables: {tables}, rows: {rows}). The private log names them.",
-            tables=len(vanished),
-            rows=format_amount(sum(loss.usual for loss in vanished)),
-        )
+    """Mention each kind of loss, because an acceptance covers them all."""
+    vanished = [loss for loss in anomalies.losses if loss.amount is None]
+    shrunk = [loss for loss in anomalies.losses if loss.amount is not None]
+    if not vanished:
+        return _describe_shrinking(size, shrunk, anomalies)
+    text = message(
+        "Tables of the earlier nights have vanished (tables: {tables}, rows: {rows}). The private log names them.",
+        tables=len(vanished),
+        rows=format_amount(sum(loss.usual for loss in vanished)),
+    )
+    if not shrunk:
+        return text
+    return message("{first} {second}", first=text, second=_describe_shrinking(size, shrunk, anomalies))
+
+
+def _describe_shrinking(size: StoreSize, losses: Sequence[Loss], anomalies: Anomalies) -> Message:
     worst = max(losses, key=lambda loss: loss.usual - (loss.amount or 0))
     counts = message(
         "{unit}: {amount}, before: {usual}",

@@ -3,9 +3,11 @@
 A table goes when it is dropped or emptied. TimescaleDB, for example, empties a chunk when it compresses it.
 """
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
+from itertools import pairwise
 
 from swarmdrill._internal.commands.verify.history.lessons import Lesson, Night, Standing
 from swarmdrill._internal.commands.verify.history.records import StoreSize
@@ -23,47 +25,51 @@ class _Rotation:
 
 def list_rotated(trusted: Sequence[Lesson], tonight: Night) -> set[str]:
     """Return the tables that have gone since the last of the `trusted` nights, in a rotation like an accepted one."""
-    tables = tonight.store.parts or {}
-    families = set()
-    for name, part in (trusted[-1].store.parts or {}).items():
-        if part.family and part.rows and not (name in tables and tables[name].rows):
-            families.add(part.family)
+    last_night, families = _list_families(trusted[-1].store), _list_families(tonight.store)
+    changed = {family for family, before in last_night.items() if _list_gone(before, families[family])}
+    if not changed:
+        return set()
+    earlier = [(_list_families(lesson.store, changed), lesson.standing) for lesson in trusted]
+    nights = max(1, round((tonight.time - trusted[-1].time) / timedelta(days=1)))
     rotated: set[str] = set()
-    for family in families:
-        rotated.update(_list_rotated_members(family, trusted, tonight))
+    for family in changed:
+        history = [(past[family], standing) for past, standing in earlier]
+        if _is_usual_turn(history, families[family], nights):
+            rotated.update(_list_gone(last_night[family], families[family]))
     return rotated
 
 
-def _list_rotated_members(family: str, trusted: Sequence[Lesson], tonight: Night) -> Sequence[str]:
+def _is_usual_turn(history: Sequence[tuple[list[str], Standing]], members: list[str], nights: int) -> bool:
+    """Whether a family has come to have these `members` as it rotated before, in so many `nights`."""
     rotation: _Rotation | None = None
-    members: list[str] = []
-    after_last_turn: list[str] = []
-    last_gone = 0
-    for lesson in trusted:
-        before, members = members, _list_members(family, lesson.store)
-        if not (gone := _list_gone(before, members)):
+    after_last_turn, last_gone = list[str](), 0
+    for (before, _), (after, standing) in pairwise(history):
+        if not (gone := _list_gone(before, after)):
             continue
-        if lesson.standing is Standing.ACCEPTED and members and _are_oldest(gone, before):
-            rotation = rotation or _Rotation(len(members), len(gone))
-            rotation.fewest_left = min(rotation.fewest_left, len(members))
+        if standing is Standing.ACCEPTED and after and _are_oldest(gone, before):
+            rotation = rotation or _Rotation(len(after), len(gone))
+            rotation.fewest_left = min(rotation.fewest_left, len(after))
             rotation.most_gone = max(rotation.most_gone, len(gone))
-        after_last_turn, last_gone = members, len(gone)
-    before, members = members, _list_members(family, tonight.store)
+        after_last_turn, last_gone = after, len(gone)
+    before, _ = history[-1]
     gone = _list_gone(before, members)
     has_new_table = bool(members) and members[-1] not in after_last_turn
     if not rotation or not has_new_table or not _are_oldest(gone, before):
-        return ()
-    nights = max(1, round((tonight.time - trusted[-1].time) / timedelta(days=1)))
+        return False
     spare = min(last_gone, rotation.most_gone, rotation.fewest_left) // _TABLES_PER_SPARE
-    is_usual = len(members) >= rotation.fewest_left - spare and len(gone) <= rotation.most_gone * nights + spare
-    return gone if is_usual else ()
+    return len(members) >= rotation.fewest_left - spare and len(gone) <= rotation.most_gone * nights + spare
 
 
-def _list_members(family: str, store: StoreSize) -> list[str]:
-    """Return the family's tables that have rows, the oldest first."""
+def _list_families(store: StoreSize, wanted: Collection[str] | None = None) -> defaultdict[str, list[str]]:
+    """Return each family's tables that have rows, the oldest first."""
     tables = store.parts or {}
-    members = [name for name, part in tables.items() if part.family == family and part.rows]
-    return sorted(members, key=lambda name: tables[name].position)
+    families = defaultdict[str, list[str]](list)
+    for name, part in tables.items():
+        if part.family and part.rows and (wanted is None or part.family in wanted):
+            families[part.family].append(name)
+    for members in families.values():
+        members.sort(key=lambda name: tables[name].position)
+    return families
 
 
 def _list_gone(before: Sequence[str], members: Sequence[str]) -> list[str]:
