@@ -41,6 +41,7 @@ def write_for_drill(result: DrillVerification, file: Path) -> None:
     recovery_description = "Time from the first restore step until all checks passed"
     measurements = (
         ("unproven", "Listed stores and queries without proof, even if accepted", len(result.missing_proof)),
+        ("alarms", "Measured losses and standstills that nobody has accepted", len(result.alarms)),
         ("backup_size_bytes", "Size of the backup's files", result.backup_bytes),
         ("restored_size_bytes", "Size of the listed volumes after the restore", result.restored_bytes),
         ("restore_duration_seconds", "Time that the restore steps took", result.restore_seconds),
