@@ -7,11 +7,10 @@ lab: {managers: 1, workers: 1, network: isolated, packages: [restic]}
 servers:
   sftp: {host: vault.example.com, user: backup, directories: [/srv/restic]}
 variables:
-  TIME_LIMIT: 45s                    # give up early on a full repository
-  BACKUP_PASSWORD: only-for-the-lab  # `verify --drill --env=BACKUP_PASSWORD` uses the real one
+  RESTIC_PASSWORD: only-for-the-lab  # `verify --drill --env=RESTIC_PASSWORD` uses the real one
 carry: [backup.conf, common.sh, backup.sh, restore.sh]
 provision:
-  - {run: printenv BACKUP_PASSWORD > /etc/restic-password, on: worker1}
+  - {run: printenv RESTIC_PASSWORD > /etc/restic-password, on: worker1}
 prepare:
   - {run: . ./backup.conf && restic init, on: worker1}
 
@@ -33,11 +32,12 @@ data:
     - {service: web, run: head -c 3000000 /dev/urandom > /uploads/day-$BACKUP}
 
 backup:
-  - {run: ./backup.sh, on: worker1}
+  - {run: TIME_LIMIT=45s ./backup.sh, on: worker1}  # give up early on a full repository
 restore:
   # One step, so that no service is stopped if the backup turns out to be damaged.
   - name: prepare, stop, swap, join a new machine, start
     on: client
+    timeout: 4h  # for a real backup
     run: |
       set -e
       ssh worker1 /opt/procedure/restore.sh prepare latest

@@ -23,14 +23,17 @@ pytestmark = [
 ON_NODE = "/opt/supplied-backups"
 COLD = "harness/swarmdrill/_internal/commands/init/swarm-backup"
 EXAMPLE = "examples/restic"
-# The first version of each, and the last one that wrote no inventory.
+COLD_CASE = "cold_backup_of_an_earlier_version"
+# The first version of each, the last one that wrote no inventory, and the first that did. Each has its case.
 EARLIER_VERSIONS = [
-    ("b2cb0e78", "harness/swarmdrill/_internal/commands/certify/scaffold/swarm-backup"),
-    ("0cbef010", COLD),
-    ("3b3696e8", EXAMPLE),
-    ("0cbef010", EXAMPLE),
+    ("b2cb0e78", "harness/swarmdrill/_internal/commands/certify/scaffold/swarm-backup", COLD_CASE),
+    ("0cbef010", COLD, COLD_CASE),
+    ("0ec8969a", COLD, COLD_CASE),
+    ("3b3696e8", EXAMPLE, "example_snapshot_of_an_earlier_version"),
+    ("0cbef010", EXAMPLE, "example_snapshot_of_an_earlier_version"),
+    ("0ec8969a", EXAMPLE, "example_snapshot_with_an_inventory"),
 ]
-COMMITS = [commit for commit, _ in EARLIER_VERSIONS]
+COMMITS = [commit for commit, *_ in EARLIER_VERSIONS]
 HAS_HISTORY = subprocess.run(["git", "-C", ROOT, "show", "-s", *COMMITS, "--"], capture_output=True).returncode == 0
 
 
@@ -38,7 +41,7 @@ def pack_scripts(directory):
     files = shutil.copytree(Path(__file__).with_name("supplied-backups"), directory / "files")
     for path in (COLD, EXAMPLE):
         shutil.copytree(ROOT / path, files / "current" / Path(path).name)
-    for commit, path in EARLIER_VERSIONS if HAS_HISTORY else ():
+    for commit, path, _ in EARLIER_VERSIONS if HAS_HISTORY else ():
         prefix = f"--prefix={commit}/{Path(path).name}/"
         scripts = subprocess.check_output(["git", "-C", ROOT, "archive", prefix, f"{commit}:{path}"])
         subprocess.run(["tar", "-xC", files], input=scripts, check=True)
@@ -77,10 +80,14 @@ def assert_passes(node, case, argument=""):
         "cold_backup_covers_stopped_services_and_other_containers",
         "cold_backup_notices_a_writer_outside_docker",
         "cold_restore_refuses_a_link_that_leads_elsewhere",
+        "cold_restore_leaves_an_excluded_directory_alone",
         "example_follows_links",
         "example_keeps_the_settings",
         "example_notices_removed_volumes",
-        "example_refuses_what_it_cannot_save",
+        "example_names_what_it_cannot_save",
+        "example_takes_a_corrected_dump",
+        "example_never_fills_the_disk",
+        "example_keeps_hosts_apart",
     ],
 )
 def test_no_data_is_lost(node, case):
@@ -95,7 +102,6 @@ def test_the_example_keeps_the_settings_of_postgresql_18(node, tmp_path):
 
 
 @pytest.mark.skipif(not HAS_HISTORY, reason="this checkout lacks the earlier commits")
-@pytest.mark.parametrize(("commit", "path"), EARLIER_VERSIONS, ids=lambda value: Path(value).name)
-def test_a_backup_of_an_earlier_version_restores(node, commit, path):
-    case = "example_snapshot_of_an_earlier_version" if path == EXAMPLE else "cold_backup_of_an_earlier_version"
+@pytest.mark.parametrize(("commit", "case"), [(commit, case) for commit, _, case in EARLIER_VERSIONS])
+def test_a_backup_of_an_earlier_version_restores(node, commit, case):
     assert_passes(node, case, commit)

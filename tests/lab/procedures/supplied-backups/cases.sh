@@ -151,6 +151,19 @@ cold_restore_refuses_a_link_that_leads_elsewhere() {
     has_files web
 }
 
+cold_restore_leaves_an_excluded_directory_alone() {
+    fill /srv/data/shop/static
+    mkdir /srv/data/shop/media
+    create web nginx --mount=type=bind,src=/srv/data/shop/media,dst=/data
+    create proxy nginx --mount=type=bind,src=/srv/data/shop,dst=/www,ro
+    EXCLUDED=/srv/data/shop/media exits 0 cold current backup
+    fill /srv/data/shop/media
+    rm /srv/data/shop/static/a
+    exits 0 cold current restore --yes
+    has_files web
+    has_files proxy /www/static
+}
+
 cold_backup_of_an_earlier_version() {
     local old
     fill /srv/data/wiki
@@ -290,7 +303,7 @@ example_notices_removed_volumes() {
     equal "$(snapshot_count)" 1
 }
 
-example_refuses_what_it_cannot_save() {
+example_names_what_it_cannot_save() {
     local files=$VOLUMES/app_uploads/_data name good
     local -A beginnings=(
         ['no extension']='SQLite format 3\0\x10\0' [snapshot]='REDIS0011\xfa' [log.1.incr.aof]='*2\r\n'
@@ -300,10 +313,11 @@ example_refuses_what_it_cannot_save() {
     printf '\xd0\xcf\x11\xe0' > $files/Thumbs.db
     echo 'About the SQLite format 3' > $files/notes.txt
     exits 0 hot current backup
-    good=$(newest)
 
     sql 'CREATE DATABASE archive ALLOW_CONNECTIONS false'
     exits 1 hot current backup
+    grep -Fx archive said
+    exits 1 hot current restore prepare latest
     grep -Fx archive said
     sql 'ALTER DATABASE archive ALLOW_CONNECTIONS true CONNECTION LIMIT 0'
 
@@ -313,7 +327,10 @@ example_refuses_what_it_cannot_save() {
         exits 1 hot current backup
         grep -Fx "$files/my exports/$name" said
     done
-    equal "$(newest)" "$good"
+    equal "$(snapshot_count)" 8
+    exits 0 hot current restore prepare latest
+    grep -Fx "$files/my exports/no extension" said
+    diff -r "$files" "$files.restore-new"
     echo "NOT_LIVE='*/my exports/*'" >> current/restic/backup.conf
     exits 0 hot current backup
     good=$(newest)
@@ -325,10 +342,111 @@ example_refuses_what_it_cannot_save() {
     PATH=$PWD/failing:$PATH exits 3 hot current backup
     equal "$(restic snapshots --json --tag=app_db | jq -r '.[].short_id')" "$good"
 
+    printf '%s\n' '#!/bin/sh' '[ "$1" != version ] || exec echo restic 0.14.0' "exec $(command -v restic)"' "$@"' > failing/restic
+    PATH=$PWD/failing:$PATH exits 1 hot current backup
+    grep -F 'restic 0.18' said
+
     remove app_web
     exits 1 hot current backup
     grep -F 'exactly one task of app_web' said
-    equal "$(snapshot_count)" 2
+    equal "$(snapshot_count)" 3
+}
+
+example_takes_a_corrected_dump() {
+    local dump
+    start_example
+    fill_example
+    sql "CREATE FUNCTION fold(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT lower(\$1)';
+        CREATE FUNCTION search_key(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT fold(trim(\$1))';
+        CREATE TABLE customers AS SELECT 'Ada' AS name; CREATE INDEX ON customers (search_key(name))"
+    exits 0 hot current backup
+    exits 1 hot current restore prepare latest
+    diff -r $VOLUMES/app_uploads/_data{,.restore-new}
+    dump=$(grep -oP 'Correct \K[^,]+' said)
+    exits 1 hot current restore swap
+
+    cp "$dump" whole.sql
+    sed -i '/^COPY public.orders/,$d' "$dump"
+    exits 1 hot current restore prepare latest
+    grep -F 'not a whole one' said
+    sed "s/set_config('search_path', ''/set_config('search_path', 'public'/" whole.sql > "$dump"
+    rm $VOLUMES/app_uploads/_data/*
+    sql 'DELETE FROM orders'
+    restore_example latest
+    example_has_its_data
+    [[ ! -e $dump ]]
+}
+
+no_dump_runs() { equal "$(sql "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pg_dump'")" 0; }
+
+example_never_fills_the_disk() {
+    local disk=/srv/data/disk
+    mkdir -p $disk
+    mount -t tmpfs -o size=400M disk $disk
+    mkdir $disk/{work,rows}
+    ln -s $disk/work /var/lib/restic-backup
+    docker volume create app_pgdata
+    rmdir $VOLUMES/app_pgdata/_data
+    ln -s $disk/rows $VOLUMES/app_pgdata/_data
+    start_example
+    fill_example
+    # A dump holds long texts uncompressed.
+    sql "CREATE TABLE documents AS SELECT repeat('lorem ipsum ', 20000) FROM generate_series(1, 500)"
+    exits 0 hot current backup
+    [[ ! -e $disk/work/app_db/dump.sql ]]
+    fallocate -l $(($(df -B1 --output=avail $disk | tail -n 1) - 100000000)) $disk/other
+    (while sleep 0.02; do df -m --output=avail $disk | tail -n 1; done > free) &
+    trap 'kill $!' EXIT
+    exits 1 hot current backup
+    grep -F 'can spare' said
+    exits 1 hot current restore prepare latest
+    grep -F 'cannot spare' said
+    await no_dump_runs
+
+    # A small dump can need much room once it is loaded.
+    sql 'DROP TABLE documents; CREATE MATERIALIZED VIEW report AS SELECT generate_series(1, (SELECT (count(*) - 500) * 1000000 FROM orders))'
+    sql 'INSERT INTO orders SELECT generate_series(1, 20)'
+    rm $disk/other
+    exits 0 hot current backup
+    fallocate -l $(($(df -B1 --output=avail $disk | tail -n 1) - 200000000)) $disk/other
+    exits 1 hot current restore prepare latest
+    grep -F 'would fill the disk' said
+    (($(sort -n free | head -n 1) > 20))
+    exits 0 hot current restore discard
+    equal "$(cd $disk && echo * work/*.* $VOLUMES/app_uploads/*)" "other rows work work/app_db.lock $VOLUMES/app_uploads/_data"
+    sql 'INSERT INTO orders VALUES (1); CHECKPOINT'
+    stop_example
+    rm /var/lib/restic-backup
+}
+
+example_keeps_hosts_apart() {
+    local own
+    start_example
+    fill_example
+    RESTIC_HOST=former-name exits 0 hot current backup
+    exits 0 hot current restore prepare latest
+    exits 0 hot current backup
+    own=$(newest)
+    sql 'DELETE FROM orders WHERE generate_series > 3'
+    RESTIC_HOST=staging exits 0 hot current backup
+    exits 1 hot current restore prepare latest
+    grep -F "$HOSTNAME $own" said
+    exits 1 hot current restore swap
+    exits 1 hot current restore prepare 0123abcd
+    restore_example "$own"
+    example_has_its_data
+}
+
+example_snapshot_with_an_inventory() {
+    start_example
+    fill_example
+    exits 0 hot "$1" backup
+    rm $VOLUMES/app_uploads/_data/*
+    sql 'DELETE FROM orders'
+    restore_example latest
+    example_has_its_data
+    exits 0 hot current backup
+    equal "$(snapshot_count)" 1
 }
 
 example_snapshot_of_an_earlier_version() {
