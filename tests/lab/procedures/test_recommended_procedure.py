@@ -77,6 +77,22 @@ STOP_GRACEFULLY = r"""
         ssh manager1 docker service inspect saver | jq -e '.[0].PreviousSpec == null'
         ssh worker1 systemctl is-active dependant
     """
+# Each service takes 3 s to stop, and records when it began and ended. The first is on another node than the others.
+STOP_CLIENTS_FIRST = r"""
+        trap 'ssh manager1 docker service rm jobs uploads store; sed -i "/^STOP_LAST+=/d" backup.conf' EXIT
+        create() {
+            script='trap "date +%s%N; sleep 3; date +%s%N; exit" TERM; sleep 9999 & wait'
+            ssh manager1 docker service create -q --no-resolve-image --name $1 --constraint node.hostname==$2 $3 \
+                --stop-signal TERM --entrypoint sh nginx -c "${script@Q}"
+        }
+        times() { ssh $2 "docker logs \$(docker ps -aqf label=com.docker.swarm.service.name=$1 | tail -n 1)"; }
+        create jobs manager1 & create uploads worker1 --mount=src=uploads,dst=/d &
+        create store worker1 --mount=src=store,dst=/d; wait
+        echo 'STOP_LAST+=(store)' >> backup.conf
+        ./backup.sh
+        { times jobs manager1; times uploads worker1; times store worker1; } | tee /tmp/times
+        [ "$(wc -l < /tmp/times)" = 6 ]; sort -nc /tmp/times
+    """
 # Each service is updated once. After the backup, Swarm or the printed command must return it to its first version.
 KEEP_ROLLBACK_VERSIONS = r"""
         declare -A kinds=(
@@ -152,6 +168,7 @@ REFUSE_FOREIGN_BACKUP = """
 BACKUP_CHECKS = {
     "refuse to lose an anonymous volume": REFUSE_ANONYMOUS_VOLUME,
     "wait for a slow task, report a killed one, and restart a unit": STOP_GRACEFULLY,
+    "stop clients before their servers": STOP_CLIENTS_FIRST,
     "back up updated services, and roll them back": KEEP_ROLLBACK_VERSIONS,
     "start and unlock Docker after the deadline, and move swapped replicas": RECOVER_FROM_KILLED_BACKUP,
 }

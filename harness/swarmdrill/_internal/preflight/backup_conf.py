@@ -32,7 +32,7 @@ _RULES = {
 }
 _LISTS = (
     *("NODES", "SSH_OPTIONS", "RETENTION", "STACK_FILES", "EXCLUDE"),
-    *("DISPOSABLE_VOLUMES", "MAY_BE_KILLED", "ACCEPT_MISSING", "ALLOW"),
+    *("DISPOSABLE_VOLUMES", "STOP_LAST", "MAY_BE_KILLED", "ACCEPT_MISSING", "ALLOW"),
 )
 _REPOSITORY = re.compile(r"(?P<kind>sftp|s3):(?:(?:https?:)?//)?(?:[^/]*@)?(?P<host>[\w.-]+)")
 

@@ -39,6 +39,7 @@ ssh() {
     'docker kill'*) rm host ;;
     list_killed* | list_auto_removed* | list_unsaved* | list_volume_options* | packed_bytes*)
         cat "${call%% *}" 2> /dev/null || true ;;
+    real_paths*) [[ $1 != w || ! -e skipped ]] || cat skipped ;;
     resolve_paths*) [[ $1 != w || ! -e mounted ]] || cat mounted ;;
     check_room*) [[ $1 != w || ! -e full ]] ;;
     pack*) tar -cC disk d srv ;;
@@ -78,6 +79,7 @@ class Swarm:
         self.service = {"ID": "db", "Spec": {"Name": "db", "Mode": {"Replicated": {}}, "TaskTemplate": self.template}}
         self.task = {"ServiceID": "db", "DesiredState": "running", "Status": {"State": "running"}}
         self.standalone = []
+        self.other_services = []
         shutil.copytree(SCRIPTS, root / "scripts")
         self.write("restic", RESTIC).chmod(0o755)
         self.write("disk/d/swarm/certificates/swarm-node.crt")
@@ -95,6 +97,7 @@ class Swarm:
         container = {"Id": "c", "State": "running", "Status": "Up", "Labels": labels}
         answers = {"nodes": self.nodes, "services": [self.service], "tasks": [self.task], "containers": [container]}
         answers["containers"] += self.standalone
+        answers["services"] += self.other_services
         for name, answer in answers.items():
             self.write(name, json.dumps(answer))
         self.write("scripts/backup.conf", SETTINGS + settings)
@@ -131,6 +134,32 @@ def test_tasks_stop_on_paused_nodes_before_docker_and_managers_start_first(swarm
     assert sorted(steps, key=swarm.calls.index) == steps
     assert "/update" not in swarm.calls
     assert {each.read_text() for each in users_files} == {"mine"}
+
+
+@pytest.mark.parametrize(("settings", "seconds"), [("", 45 + 120), ("STOP_LAST=('d*')", 45 + 30 + 120)])
+def test_each_phase_ends_on_all_nodes_and_the_deadline_allows_for_all(swarm, settings, seconds):
+    for name, grace, mounts in [
+        ("worker", 45, []),
+        ("proxy", 10, []),
+        ("web", 30, [{"Type": "volume", "Source": "v"}]),
+    ]:
+        container = {"Mounts": mounts, "StopGracePeriod": grace * 10**9}
+        swarm.other_services.append({"ID": name, "Spec": {"Name": name, "TaskTemplate": {"ContainerSpec": container}}})
+    assert swarm.run("backup", settings=settings) == 0, swarm.output
+    assert re.findall(r"stop_tasks (\d)", swarm.calls) == [*"112233"]
+    assert f"begin_stop {seconds}s" in swarm.calls
+    assert swarm.run("restore", "--yes", settings=settings) == 0, swarm.output
+    assert re.findall(r"stop_tasks (\d)", swarm.calls) == [*"112233"]
+
+
+def test_an_excluded_path_is_left_out_of_a_saved_one_unless_it_holds_another(swarm):
+    swarm.write("mounted", "/srv\n/srv/logs/audit\n")
+    swarm.write("skipped", "/srv/media\n/srv/logs\n/srv2\n")
+    assert swarm.run("backup") == 0, swarm.output
+    assert "w pack /srv/media" in swarm.calls.splitlines()
+    assert re.findall(r"(\S+) is saved after all", swarm.output) == ["/srv/logs"]
+    assert swarm.run("restore", "--yes") == 0, swarm.output
+    assert re.search(r"(?m)^w swap_in \S+ /srv/media$", swarm.calls)
 
 
 @pytest.mark.parametrize(

@@ -109,6 +109,28 @@ def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_p
         assert is_same_directory == bool(mounts), "a mount point stays in place"
 
 
+@pytest.mark.parametrize("is_lost", [False, True], ids=["files were changed", "files were lost"])
+def test_an_excluded_path_inside_a_saved_one_is_neither_read_nor_moved(tmp_path, is_lost):
+    live, staging = tmp_path / "live", tmp_path / "restores/now"
+    saved_files = {"logo": "saved", "a/my media 2/icon": "saved"}
+    excluded_files = {"a/my media/old": "upload", "a/big.log": "upload"}
+    write_files(live, saved_files | excluded_files)
+    write_files(tmp_path, {STOPPED_MARKER: ""})
+    paths, excluded = f"{live}\n".encode(), f"{live}/a/my media\n{live}/a/big.log\n{live}/a/absent"
+    archive = run_node_function(tmp_path, "pack", excluded, stdin=paths).stdout
+    assert b"upload" not in archive
+    assert int(run_node_function(tmp_path, "packed_bytes", excluded, stdin=paths).stdout) == len(archive)
+
+    excluded_files["a/my media/new"] = "upload"
+    write_files(live, excluded_files | {"logo": "newer", "a/added": "newer"})
+    if is_lost:
+        shutil.rmtree(live)
+    run_node_function(tmp_path, "unpack", staging, stdin=archive)
+    assert run_node_function(tmp_path, "swap_in", staging, excluded, stdin=paths).returncode == 0
+    assert read_files(live) == saved_files | ({} if is_lost else excluded_files)
+    assert (live / "a/my media").is_dir()
+
+
 def test_remote_storage_inside_a_saved_path_is_neither_read_nor_moved(tmp_path):
     live, staging = tmp_path / "live", tmp_path / "restores/now"
     write_files(tmp_path, {"live/rows": "saved", "live/nas/film": "remote", STOPPED_MARKER: ""})

@@ -45,6 +45,18 @@ def test_restic_repository_is_a_local_directory_if_the_host_has_no_apt():
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
+def test_databases_stop_last_whatever_the_stack_is_called():
+    Path("my stack.yml").write_text("""\
+services:
+  web: {image: nginx, volumes: ["uploads:/uploads"]}
+  db: {image: "postgres:17", volumes: ["rows:/var/lib/postgresql/data"]}
+  queue: {image: redis, volumes: ["jobs:/data"]}
+volumes: {uploads: {}, rows: {}, jobs: {}}
+""")
+    assert main(["init"]) == ExitStatus.GOOD
+    assert "\nSTOP_LAST=('*_db' '*_queue')\n" in Path("swarm-backup/backup.conf").read_text()
+
+
 def test_the_user_decides_about_writable_data_that_the_backup_skips(capsys):
     Path("my stack.yml").write_text(STACK.replace(":ro", ""))
     assert main(["init"]) == ExitStatus.GOOD

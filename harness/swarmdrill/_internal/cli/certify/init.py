@@ -98,7 +98,7 @@ def run(options: InitOptions, settings: Settings) -> None:
         _write_for_scripts(found, settings)
     elif deploy:
         ask_packages(draft)
-        procedure = recommended_procedure(draft.hosts, [], has_data=True, has_server=sources.has_apt())
+        procedure = recommended_procedure(draft.hosts, [], draft.stacks, has_data=True, has_server=sources.has_apt())
         found = add_deployment(ScriptDrill(draft, procedure, ()), deploy, Answers(), ask_about_deployment(deploy))
         _write_for_scripts(found, settings)
     else:
@@ -174,7 +174,9 @@ def _locate_blanks(file: str, requests: Iterable[Message]) -> Iterator[Message]:
 def _write_for_cold_backup(draft: Draft, settings: Settings) -> None:
     """Write the cold backup and its drill, and a second drill for any backup service."""
     has_apt = sources.has_apt()  # the lab's backup servers need apt on this host
-    procedure = recommended_procedure(draft.hosts, draft.stack_files, has_data=draft.has_data, has_server=has_apt)
+    procedure = recommended_procedure(
+        draft.hosts, draft.stack_files, draft.stacks, has_data=draft.has_data, has_server=has_apt
+    )
     file_lines = list(_describe_files(procedure))
     drill = _write_drill_files(draft, procedure)
     lines = [*_summarize_draft(drill.spec, draft), *file_lines]

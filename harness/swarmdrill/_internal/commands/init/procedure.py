@@ -13,11 +13,13 @@ from typing import Any
 from swarmdrill._internal.base.documents.text_file import decode
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
+from swarmdrill._internal.commands.init.databases import find_servers
 from swarmdrill._internal.explain.scripts import read_code, to_code
 from swarmdrill._internal.preflight.needed_files import find_uncarried_files
 from swarmdrill._internal.request.carried_files import carried_path, list_entries
 from swarmdrill._internal.request.drill_file import CREATE_REPOSITORY
-from swarmdrill._internal.request.stacks.stack_service import read_if_text
+from swarmdrill._internal.request.stacks.resolved import ResolvedStack
+from swarmdrill._internal.request.stacks.stack_service import list_services, read_if_text
 
 DIRECTORY = "swarm-backup"
 SETTINGS_FILE = f"{DIRECTORY}/backup.conf"
@@ -39,16 +41,24 @@ class Procedure:
 
 
 def recommended_procedure(
-    nodes: Sequence[str], stack_files: Sequence[str], *, has_data: bool, has_server: bool
+    nodes: Sequence[str],
+    stack_files: Sequence[str],
+    stacks: Mapping[str, ResolvedStack],
+    *,
+    has_data: bool,
+    has_server: bool,
 ) -> Procedure:
     """Return the scripts that back up the hosts `nodes` with restic, and the steps that run them on the lab's client.
 
     Without `has_server`, the repository is a directory of the host that runs them, instead of one on an SFTP server.
     """
     texts = {f"{DIRECTORY}/{each.name}": each.read_text(encoding="utf-8") for each in _TEMPLATES.iterdir()}
+    # Production may deploy a stack under another name than the drill does.
+    databases = {f"*_{server.key}" for server in find_servers(list_services(stacks))}
     settings = {
         "NODES": f"({shlex.join(nodes)})",
         "STACK_FILES": f"({shlex.join(stack_files)})",
+        "STOP_LAST": f"({shlex.join(sorted(databases))})",
         "RESTIC_REPOSITORY": f"sftp:backup@{_SERVER}:{_REPOSITORY}" if has_server else _REPOSITORY,
     }
     setting_line = re.compile(rf"(?m)^(?P<name>{'|'.join(settings)})=.*")

@@ -33,7 +33,8 @@ survey() {
         list_volumes "$1" "$root" > "$dir/volumes.json" &&
         check_anonymous_volumes "$1" "$root" &&
         list_mounts "$1" "$root" | sort -u | select_paths "$1" "$root" > "$dir/mounted" &&
-        drop_nested_paths < "$dir/mounted" > "$dir/paths"
+        drop_nested_paths < "$dir/mounted" > "$dir/paths" &&
+        select_exclusions "$1" > "$dir/excluded"
 }
 
 # list_volumes HOSTNAME DATA_ROOT: print them as Docker's API does, with the options that it has forgotten.
@@ -73,10 +74,12 @@ list_mounts() {
 # select_paths HOSTNAME DATA_ROOT: read those lines, and print the real paths to save.
 # Add the remote storage and writable system paths that are not in EXCLUDE to $spool/unsaved.
 select_paths() {
-    local name path paths=() writable_names writable=''
+    local name path paths=() skipped=() writable_names writable=''
     writable_names=$(list_writable "$1") || return
     while IFS=$'\t' read -r name path; do
-        if matches "$name" "${EXCLUDE[@]}"; then say "$1: skipped $name: listed in EXCLUDE"
+        if matches "$name" "${EXCLUDE[@]}"; then
+            say "$1: skipped $name: listed in EXCLUDE"
+            skipped+=(${path:+"$path"})
         elif [[ $path ]]; then
             paths+=("$path")
             if grep -qFx -- "$name" <<< "$writable_names"; then writable+=$path$'\n'; fi
@@ -85,6 +88,7 @@ select_paths() {
             echo "$name" >> "$spool/unsaved"
         fi
     done
+    on "$1" real_paths "${skipped[@]}" > "$scratch/skipped-$1" || return
     on "$1" list_unsaved "$2" "$SYSTEM_PATHS" "$writable" "${paths[@]}" | while IFS= read -r path; do
         matches "$path" "${EXCLUDE[@]}" || echo "$path"
     done >> "$spool/unsaved" || return
@@ -107,22 +111,31 @@ drop_nested_paths() {
     sed 's,$,/,' | sort | awk '!outer || index($0, outer) != 1 { outer = $0; sub(/\/$/, ""); print }'
 }
 
+# select_exclusions HOSTNAME: print the skipped paths that lie within a saved one, unless they hold a saved one themselves.
+select_exclusions() {
+    awk -v host="$1" 'NR == FNR { saved[$0 "/"]; next }
+        { within = holds = 0; for (path in saved) { within += index($0 "/", path) == 1; holds += index(path, $0 "/") == 1 } }
+        within && holds { print host ": " $0 " is saved after all, since other mounts overlap it." > "/dev/stderr" }
+        within && !holds' "$spool/nodes/$1/mounted" "$scratch/skipped-$1"
+}
+
 copy_node() {
     local dir=$spool/nodes/$1
-    { input=$dir/paths on "$1" pack > "$dir/data.tar" || { (($? == 3)) && echo "$1" >> "$spool/changed"; }; } &&
+    { input=$dir/paths on "$1" pack "$(excluded "$1")" > "$dir/data.tar" ||
+        { (($? == 3)) && echo "$1" >> "$spool/changed"; }; } &&
         tar -tf "$dir/data.tar" --wildcards '*/swarm/certificates/swarm-node.crt' > /dev/null
 }
 
 stop_swarm() {
     local longest active
     grace_periods "$pending/services.json" > "$scratch/grace"
-    longest=$(awk '$2 > most { most = $2 } END { print most + 0 }' "$scratch/grace")
+    longest=$(awk '$2 > most[$3] { most[$3] = $2 } END { print most[1] + most[2] + most[3] }' "$scratch/grace")
     mapfile -t active < "$spool/plan/paused"
     each_node with_unlock_key begin_stop "${longest}s $MAX_DOWNTIME" "${active[@]}"
     pin_services
     say "Stopping the tasks, which may take $longest s."
     pause_nodes ''
-    input=$scratch/grace each_node on stop_tasks
+    stop_in_phases
     say "Stopping Docker."
     input=$scratch/grace each_node on stop_docker
 }

@@ -102,7 +102,7 @@ check_auto_removal() {
         "Wait until it has finished, or stop it."
 }
 
-measure_node() { input=$spool/nodes/$1/paths on "$1" packed_bytes; }
+measure_node() { input=$spool/nodes/$1/paths on "$1" packed_bytes "$(excluded "$1")"; }
 
 check_space() {
     local needed free

@@ -79,6 +79,9 @@ each_node() {
 # data_root HOSTNAME: print Docker's data root at the time of the backup.
 data_root() { jq -er .DockerRootDir "$spool/nodes/$1/info.json"; }
 
+# excluded HOSTNAME: print the paths that the backup leaves out of the saved ones. Earlier versions left out none.
+excluded() { cat "$spool/nodes/$1/excluded" 2> /dev/null || true; }
+
 # Fill `destination` with the nodes that answer. Fail unless all do.
 find_nodes() {
     local node host status=0

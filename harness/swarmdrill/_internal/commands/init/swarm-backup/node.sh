@@ -4,6 +4,8 @@ set -euo pipefail
 umask 077
 export LC_ALL=C.UTF-8
 RUN_DIR=/run/swarm-backup
+# The paths within saved ones that are neither saved nor replaced, one on each line.
+EXCLUDED=''
 # What Docker and the restore keep in the data root. Anything else there is the user's.
 DOCKER_FILES='^(aufs|btrfs|builder|buildkit|containerd|containers|devicemapper|engine-id|fuse-overlayfs|image|network'
 DOCKER_FILES+='|lost\+found|nuke-graph-directory\.sh|overlay2?|plugins|rootfs|runtimes|swarm|swarm-restore|tmp|trust'
@@ -91,6 +93,8 @@ list_unsaved() {
         remote_mounts | while read -r mount; do [[ $mount != "$real"/* ]] || echo "$mount"; done
     done
 }
+
+real_paths() { (($# == 0)) || realpath -m -- "$@"; }
 
 # list_links PATH...: print the real path and the name of those that lead through a symbolic link.
 list_links() {
@@ -204,16 +208,17 @@ stop_task() {
     ((code != 137)) || echo "$mounts" >> "$RUN_DIR/killed"
 }
 
-# Stop every task. Reads lines of SERVICE SECONDS. If the connection is lost, this goes on, and start_docker waits.
+# stop_tasks PHASE: stop the tasks of that phase and the earlier ones. Reads lines of SERVICE SECONDS PHASE.
+# If the connection is lost, this goes on, and start_docker waits.
 stop_tasks() {
-    local service seconds tasks container job jobs=() status=0
-    local -A grace
-    while read -r service seconds; do grace[$service]=$seconds; done
+    local service seconds phase tasks container job jobs=() status=0
+    local -A grace phases
+    while read -r service seconds phase; do grace[$service]=$seconds phases[$service]=$phase; done
     lock_for_stop
     systemctl is-active --quiet docker || return 0
     tasks=$(docker ps --format '{{.ID}} {{.Label "com.docker.swarm.service.name"}}')
     while read -r container service; do
-        [[ $service ]] || continue
+        [[ $service && ${phases[$service]:-1} -le $1 ]] || continue
         stop_task "$container" "$service" "${grace[$service]:-10}" &> /dev/null &
         jobs+=($!)
     done <<< "$tasks"
@@ -233,7 +238,7 @@ read_containers() {
 # With the argument, a task that cannot be stopped is left to Docker.
 stop_docker() {
     # A task that was assigned before the pause may have started since.
-    if (($#)); then (stop_tasks) || true; else (stop_tasks); fi
+    if (($#)); then (stop_tasks 3) || true; else (stop_tasks 3); fi
     lock_for_stop
     if systemctl is-active --quiet docker; then record_dependents; fi
     systemctl stop docker.socket docker
@@ -312,8 +317,13 @@ start_standalone() {
 
 # archive TAR_OPTION...: run tar on the paths on standard input.
 archive() {
-    local paths path mount excluded=()
+    local paths path mount excluded=() emptied=()
     mapfile -t paths
+    # An excluded directory is saved without its contents, so that its service can start on a new machine.
+    while IFS= read -r path; do
+        [[ ! -d $path ]] || emptied+=("--add-file=${path#/}")
+        [[ ! $path ]] || excluded+=("--exclude=${path#/}")
+    done <<< "$EXCLUDED"
     while read -r mount; do
         for path in "${paths[@]}"; do
             [[ $mount == "$path"/* ]] || continue
@@ -329,18 +339,20 @@ archive() {
     done
     # Unchanged files must give the same bytes, or restic stores them again: no access times, and no process ID.
     tar -cS --numeric-owner --acls --xattrs --pax-option='exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime' \
-        --anchored --no-wildcards "${excluded[@]}" "$@" -C / -- "${paths[@]#/}"
+        "$@" -C / --no-recursion "${emptied[@]}" --recursion --anchored --no-wildcards "${excluded[@]}" -- "${paths[@]#/}"
 }
 
-# Print the size of what `pack` would write. tar reads no contents for /dev/null. Files may vanish meanwhile.
+# packed_bytes [EXCLUDED]: print the size of what `pack` would write. tar reads no contents for /dev/null.
 packed_bytes() {
+    local EXCLUDED=${1:-}
+    # Files may vanish meanwhile.
     { archive --totals -f /dev/null 2>&1 || true; } | sed -nE 's/^Total bytes written: ([0-9]+).*/\1/p' | grep . ||
         fail "tar cannot measure the data."
 }
 
-# Write a tar archive of the paths on standard input. Return 3 if a file changed meanwhile, which tar then names.
+# pack [EXCLUDED]: write a tar archive of the paths on standard input. Return 3 if a file changed, which tar names.
 pack() {
-    local status=0
+    local status=0 EXCLUDED=${1:-}
     archive -f - || status=$?
     ((status <= 1)) || fail "tar could not copy the data."
     if [[ ! -e $RUN_DIR/stopped ]] || ! is_stopped; then fail "Docker started during the copy. Raise MAX_DOWNTIME."; fi
@@ -389,9 +401,9 @@ kib_free() { df -k --output=avail "$1" | tail -n 1; }
 
 certificate() { [[ ! -e $1 ]] || cat "$1"; }
 
-# swap_in DIRECTORY: for each path on standard input, move it to DIRECTORY/old and put DIRECTORY/new's in its place.
+# swap_in DIRECTORY [EXCLUDED]: move each path on standard input to DIRECTORY/old, and put DIRECTORY/new's in its place.
 swap_in() {
-    local path
+    local path EXCLUDED=${2:-}
     is_stopped || fail "Docker is running."
     while IFS= read -r path; do replace "$1" "$path"; done
     sync
@@ -401,8 +413,9 @@ replace() {
     local new=$1/new$2 old=$1/old$2 name
     if foreign_mounts | grep -Fx "$2" > /dev/null; then
         [[ ! -e $new ]] || fail "$2 is now remote storage. Its saved files are in $new."
-    elif [[ -d $2 && $'\n'$(findmnt -lno TARGET | sed 's,$,/,') == *$'\n'"$2"/* ]]; then
-        # It is or contains a mount point, which has to stay in place.
+    elif [[ -e $2 ]] && grep -qFx -- "$2" <<< "$EXCLUDED"; then return 0
+    elif [[ -d $2 && $'\n'$({ findmnt -lno TARGET; echo "$EXCLUDED"; } | sed 's,$,/,') == *$'\n'"$2"/* ]]; then
+        # It is or contains a mount point or an excluded path, which has to stay in place.
         while IFS= read -rd '' name; do replace "$1" "$2/$name"; done \
             < <(find "$2" "$new" -mindepth 1 -maxdepth 1 -printf '%f\0' 2> /dev/null | sort -zu)
         if [[ -e $new ]]; then chown --reference="$new" "$2"; chmod --reference="$new" "$2"; fi

@@ -8,6 +8,9 @@
 #   gone, displaced        the nodes that a restore does without, and the tasks that ran there
 # Earlier versions wrote only managers, unlock-key, tasks and pinned.
 
+IS_DATA='def is_data: (.Type == "volume" and .Source)
+    or (.Type == "bind" and (.ReadOnly or (.Source | test(env.SYSTEM_PATHS)) | not));'
+
 # make_plan DIRECTORY: needs `manager` and `nodes`.
 make_plan() {
     mkdir -p "$1" &&
@@ -28,9 +31,7 @@ list_tasks() {
 # plan_tasks PLAN: print each running task's SERVICE.SLOT, node (`anywhere` if it has no data there), restart condition
 # and restart delay in seconds. Jobs are left alone: any update would run them again.
 plan_tasks() {
-    each_node list_tasks | jq -Rr --slurpfile services "$1/services.json" '
-        def is_data: (.Type == "volume" and .Source)
-            or (.Type == "bind" and (.ReadOnly or (.Source | test(env.SYSTEM_PATHS)) | not));
+    each_node list_tasks | jq -Rr --slurpfile services "$1/services.json" "$IS_DATA"'
         split(" ") as [$task, $host, $container, $is_ready] | $services[0][].Spec
         | select(.Name == ($task | sub("\\.[^.]+$"; "")) and (.Mode.Replicated or .Mode.Global))
         | any(.TaskTemplate.ContainerSpec.Mounts[]?; is_data) as $has_data

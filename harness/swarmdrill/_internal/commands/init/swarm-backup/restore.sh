@@ -116,7 +116,7 @@ stop_live_swarm() {
         pin_services || true
         pause_nodes '' || true
     fi
-    input=$scratch/grace each_node on stop_tasks || true
+    stop_in_phases || true
     say "Stopping Docker."
     input=$scratch/grace each_node on stop_docker regardless
 }
@@ -172,7 +172,7 @@ stage_node() {
         input=$spool/nodes/$1/paths on "$1" check_swap "$(staging "$1")"
 }
 unstage_node() { on "$1" rm -rf --one-file-system "$(staging "$1")/new"; }
-swap_node() { input=$spool/nodes/$1/paths on "$1" swap_in "$(staging "$1")"; }
+swap_node() { input=$spool/nodes/$1/paths on "$1" swap_in "$(staging "$1")" "$(excluded "$1")"; }
 earlier_copies() { on "$1" list_earlier_copies "$(staging "$1")"; }
 
 snapshot=latest confirmed='' replace_other_swarm='' ignore_new_nodes='' gone=()

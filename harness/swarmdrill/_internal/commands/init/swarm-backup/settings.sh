@@ -38,7 +38,7 @@ check_settings() {
     for name in $(compgen -e -X '!RESTIC_*') WORK_DIR; do
         [[ $name == RESTIC_PASSWORD || ${!name:-} != *$'\r'* ]] || fail "$name has a carriage return. Remove it."
     done
-    check_lists NODES SSH_OPTIONS
+    check_lists NODES SSH_OPTIONS STOP_LAST
     [[ ${NODES[*]:-} ]] || invalid NODES "must list the nodes"
     [[ ${RESTIC_REPOSITORY:-} ]] || invalid RESTIC_REPOSITORY "must name a repository"
     [[ ${WORK_DIR:-} == /* ]] || invalid WORK_DIR "must be an absolute path"
@@ -58,7 +58,7 @@ check_backup_settings() {
 check_encoding "$here/backup.conf"
 while read -r file || [[ $file ]]; do check_encoding "$file"; done \
     < <(sed -nE "s,^([^#]*[ ;])?(source|\.) +[\"']?(/[^ ;\"']+).*,\3,p" "$here/backup.conf")
-MAY_BE_KILLED=() ACCEPT_MISSING=() ALLOW=()
+STOP_LAST=() MAY_BE_KILLED=() ACCEPT_MISSING=() ALLOW=()
 set -a
 source "$here/backup.conf"
 set +a

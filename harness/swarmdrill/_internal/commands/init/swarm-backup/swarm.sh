@@ -76,9 +76,25 @@ unpause_nodes() {
     input=$pending/paused retry 30 on "$manager" change_availability pause active && rm "$pending/paused"
 }
 
-# grace_periods SERVICES_JSON...: print each service's name and stop_grace_period in seconds.
+# grace_periods SERVICES_JSON...: print each service's name, its stop_grace_period in seconds, and the phase in which it
+# stops. A client may need its server to finish, so that is 1 without data, 2 with data, and 3 for those in STOP_LAST.
 grace_periods() {
-    jq -r '.[].Spec | "\(.Name) \((.TaskTemplate.ContainerSpec.StopGracePeriod // 1e10) / 1e9 | ceil)"' "$@"
+    local service seconds phase
+    jq -r "$IS_DATA"'.[].Spec | .Name as $name | .TaskTemplate.ContainerSpec
+        | "\($name) \((.StopGracePeriod // 1e10) / 1e9 | ceil) \(if any(.Mounts[]?; is_data) then 2 else 1 end)"
+    ' "$@" | while read -r service seconds phase; do
+        if matches "$service" "${STOP_LAST[@]}"; then phase=3; fi
+        echo "$service $seconds $phase"
+    done
+}
+
+# Each phase ends on all nodes before the next one begins on any.
+stop_in_phases() {
+    local phase status=0
+    for phase in 1 2 3; do
+        input=$scratch/grace each_node on stop_tasks "$phase" || status=1
+    done
+    return "$status"
 }
 
 # scheduled SERVICE.SLOT: print a task's desired state and its node, if it has one. Print nothing if Swarm has given up.
@@ -104,7 +120,7 @@ has_only_swapped() {
 move_task() {
     local task host container grace
     say "Moving $1 back to $2."
-    read -r _ grace < <(on "$manager" api "/services/${1%.*}" | jq -s . | grace_periods -) || return 1
+    read -r _ grace _ < <(on "$manager" api "/services/${1%.*}" | jq -s . | grace_periods -) || return 1
     unpause_nodes && find_manager && pause_nodes "$2" || return 1
     # Stop the task. If a limit of one task per node keeps it from HOME, also stop the one that took its place.
     while read -r task host container _; do
