@@ -6,6 +6,8 @@ shopt -s inherit_errexit
 TAR=(tar --gzip --sparse --numeric-owner --xattrs '--xattrs-include=*')
 
 fail() { printf '%s\n' "$@" >&2; exit 1; }
+# doubt LINE...: go on with the backup or its load, but end with these lines and exit 1.
+doubt() { printf '%s\n' "$@" >> "$work/doubts"; }
 
 # find_data VOLUME: set $data to the real directory of a named volume or a bind mount.
 find_data() {
@@ -64,22 +66,30 @@ record_server() {
     folder=${file%/*}
     image=$(docker inspect --format '{{.Config.Image}}' "$task")
     stat --format="$image %u:%g $folder" "$data/$file" > server
+    # MongoDB 8 needs this on some kernels.
+    docker exec "$task" env | sed -n '/^GLIBC_TUNABLES=/p' > environment
 }
 
-# save_files TEST...: archive what passes these tests of `find`. tar fails if a file changes while it is read.
+# save_files TEST...: archive what passes these tests of `find`. tar names each file that changes or cannot be read.
 save_files() {
-    [[ ! $task ]] || refuse_databases "$@"
-    (cd "$data" && find . -ignore_readdir_race ! -type s \( "$@" \) -print0) |
-        "${TAR[@]}" --create --file=files.tar.gz --directory="$data" --no-recursion --null --files-from=-
+    local warnings
+    [[ ! $task ]] || name_databases "$@"
+    (cd "$data" && find . -ignore_readdir_race ! -type s \( "$@" \) -print0) > list
+    warnings=$("${TAR[@]}" --create --file=files.tar.gz --directory="$data" --ignore-failed-read --no-recursion \
+        --null --files-from="$work/list" 2>&1) || (($? == 1)) || fail "$warnings"
+    rm list
+    # A file system without extended attributes has none to lose.
+    warnings=$(sed '/xattr.*not supported/d' <<< "$warnings")
+    [[ ! $warnings ]] || doubt "$warnings"
 }
 
-# refuse_databases TEST...: know servers by the names of their files, and SQLite by its first bytes.
-refuse_databases() {
+# name_databases TEST...: know servers by the names of their files, and SQLite by its first bytes.
+name_databases() {
     local found
     found=$(cd "$data" && find . -ignore_readdir_race -type f \( "$@" \) -exec head --verbose --bytes=15 {} + |
         LC_ALL=C sed -nE -e '/^SQLite format 3$/{g; p; d}' \
-            -e 's/^==> (.*) <==$/\1/; h; /(\/pg_control|\/ibdata1|\/WiredTiger|\/dump\.rdb|\.aof)$/p')
-    [[ ! $found ]] || fail "A live copy of these database files can be corrupt:" "$found" \
+            -e 's/^==> (.*) <==$/\1/; h; /(\/pg_control|\/ibdata1|\/WiredTiger|\/dump\.rdb|\.aof)$/p') || true
+    [[ ! $found ]] || doubt "A live copy of these database files can be corrupt:" "$found" \
         "Use their recipe, move them out of the volume, or stop the service and use files.sh."
 }
 
@@ -87,12 +97,13 @@ refuse_databases() {
 
 # start_server TARGET PROBE [DOCKER_OPTION]...: start an empty server without a network, with its data at TARGET.
 start_server() {
-    local image owner deadline=$((SECONDS + 900))
+    local image owner environment=() deadline=$((SECONDS + 900))
     read -r image owner folder < server
+    [[ ! -e environment ]] || environment=(--env-file=environment)
     install --directory --owner="${owner%:*}" --group="${owner#*:}" --mode=700 "$work/server"
     docker run --detach --name="$server" --network=none --no-healthcheck --shm-size=1g --oom-score-adj=1000 \
         --log-driver=local --tmpfs=/docker-entrypoint-initdb.d --user="$owner" --volume="$work/server:$1:z" \
-        "${@:3}" "$image" "${arguments[@]}" > /dev/null
+        "${environment[@]}" ${GLIBC_TUNABLES:+--env=GLIBC_TUNABLES} "${@:3}" "$image" "${arguments[@]}" > /dev/null
     until docker exec "$server" bash -c "$2" &> /dev/null; do
         [[ $(docker ps --quiet --filter="name=$server") && $SECONDS -lt $deadline ]] ||
             fail "The temporary server did not start:" "$(docker logs --tail=20 "$server" 2>&1)"
@@ -132,6 +143,7 @@ backup() {
     echo "$recipe" > recipe
     sync --file-system .
     mv -T "$work" "$destination"
+    [[ ! -e doubts ]] || fail "$(< doubts)" "The backup is in $destination, but has the faults above."
     echo "Saved $destination."
 }
 
@@ -150,9 +162,12 @@ prepare() {
     gzip --test ./*.gz
     mkdir --mode=700 "$work" "$new"
     "${TAR[@]}" --extract --same-permissions --file=files.tar.gz --directory="$new"
+    [[ ! -e doubts ]] || doubt "$(< doubts)"
     load
     sync --file-system "$new"
     mv -T "$new" "$data.prepared"
+    [[ ! -e $work/doubts ]] ||
+        fail "$(< "$work/doubts")" "$data.prepared has the faults above. To use it anyway, stop its services and run swap.sh."
     echo "Prepared $data.prepared. Stop the services that use $1, and then run swap.sh."
 }
 

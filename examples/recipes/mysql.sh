@@ -19,7 +19,7 @@ dump() {
 
     searches=$(sql "$inexact_sql")
     inexact=$(sql "$searches")
-    [[ ! $inexact ]] || fail "A dump would not be exact:" "$inexact"
+    [[ ! $inexact ]] || doubt "The dump may not be exact:" "$inexact"
     run "${dumper[@]}" --all-databases --single-transaction --routines --events --hex-blob --skip-add-locks \
         --flush-privileges --max-allowed-packet=1G < /dev/null | gzip > dump.gz
     save_files ! -path "$folder/*" -o -name '*.cnf' -o -name '*.pem'

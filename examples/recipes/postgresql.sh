@@ -13,7 +13,7 @@ dump() {
     variable POSTGRES_INITDB_ARGS > initdb-arguments
 
     closed=$(sql "SELECT datname FROM pg_database WHERE NOT datallowconn AND datname <> 'template0'")
-    [[ ! $closed ]] || fail "A dump would leave out these databases, which allow no connections:" "$closed"
+    [[ ! $closed ]] || doubt "The dump lacks these databases, which allow no connections:" "$closed"
     run pg_dumpall --no-password --clean --if-exists --no-tablespaces --lock-wait-timeout=60000 | gzip > dump.gz
     # The dump lacks the settings of ALTER ROLE ALL.
     sql "SELECT format('INSERT INTO pg_catalog.pg_db_role_setting VALUES (0, 0, %L);', setconfig)

@@ -11,6 +11,7 @@ import struct
 import subprocess
 import uuid
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -18,7 +19,7 @@ from pathlib import Path
 import pytest
 
 from product.checkout import ROOT
-from product.databases import CLIENTS, databases, differences, docker
+from product.databases import CLIENTS, databases, differences, docker, wait_for
 from swarmdrill._internal.execution.error_lines import find_error_lines, is_harmless
 
 RECIPES = ROOT / "examples" / "recipes"
@@ -48,6 +49,17 @@ def refuse(*words, **variables):
     result = run(*words, **variables)
     assert result.returncode, result.stdout
     return result.stdout
+
+
+def doubt(*words):
+    """Run a backup that must save everything and exit 1. Return the lines of its faults, and remove it."""
+    result = run(*words)
+    assert result.returncode == 1, result.stdout
+    backup = Path(re.search("The backup is in (.*), but", result.stdout)[1])
+    faults = (backup / "doubts").read_text()
+    assert faults in result.stdout
+    shutil.rmtree(backup)
+    return faults.splitlines()
 
 
 def swap(*words):
@@ -324,20 +336,19 @@ def test_values_that_a_dump_would_change_are_named(serve, tmp_path, name):
     service.execute(f"""{statements[name]} create table sys.mine (n int);
         create table votes (vote enum('👍', '👎') collate utf8mb4_bin, name text charset cp932, lat float);
         insert into votes values ('👍', _cp932 x'ED40', 35.681236);""")
-    subjects = re.findall(r"(?m)^(\w+\..*):", refuse(*service.backup_command(tmp_path / "backup")))
+    subjects = [line.partition(":")[0] for line in doubt(*service.backup_command(tmp_path / "backup"))[1:]]
     assert sorted(subjects) == ["shop.odd.n", "shop.votes.lat", "shop.votes.name", "shop.votes.vote", "sys.mine"]
 
 
-def test_mariadb_is_refused_if_its_dump_would_change_data(serve, tmp_path):
+def test_mariadb_backup_fails_if_its_dump_would_change_data(serve, tmp_path):
     service = serve(MARIADB)
     service.execute("""create table `my sites` (lat float, exact float);
         insert into `my sites` values (35.681236, 0.25);
         create table totals (total float) with system versioning;
         insert into totals values (12345.67); update totals set total = 1;
         create table visits (n int) engine = MyISAM;""")
-    subjects = re.findall(r"(?m)^(shop\..*):", refuse(*service.backup_command(tmp_path / "backup")))
+    subjects = [line.partition(":")[0] for line in doubt(*service.backup_command(tmp_path / "backup"))[1:]]
     assert sorted(subjects) == ["shop.my sites.lat", "shop.totals.total", "shop.visits"]
-    assert not list(tmp_path.iterdir())
 
     # The page's remedies.
     service.execute("alter table `my sites` modify lat double; drop table totals; alter table visits engine = InnoDB;")
@@ -404,10 +415,10 @@ def test_page_restores_another_tools_archive(tmp_path):
 
 def test_database_is_saved_as_files_only_when_stopped(serve, tmp_path):
     service = serve(POSTGRESQL)
-    assert "pg_control" in refuse("files", "backup", service.name, service.name, tmp_path / "backup")
+    assert "./global/pg_control" in doubt("files", "backup", service.name, service.name, tmp_path / "backup")
     refuse("files", "backup", "--stopped", service.name, tmp_path / "backup")
     service.execute("alter database gis allow_connections false;")
-    assert refuse(*service.backup_command(tmp_path / "backup")).splitlines()[1:] == ["gis"]
+    assert doubt(*service.backup_command(tmp_path / "backup"))[1:] == ["gis"]
     service.execute("alter database gis allow_connections true;")
     assert not list(tmp_path.iterdir())
 
@@ -432,16 +443,129 @@ def test_passwords_are_read_from_a_secret_or_the_environment(serve, tmp_path):
     succeed(*redis.backup_command(tmp_path / "redis"), REDISCLI_AUTH="x")
 
 
-def test_redis_saves_other_files_and_refuses_a_second_server(serve, tmp_path):
+def test_redis_saves_other_files_and_names_a_second_server(serve, tmp_path):
     service, backup = serve(REDIS), tmp_path / "backup"
     service.server.shell("mkdir /data/queue; echo 1 | tee /data/temp-readings.csv > /data/queue/dump.rdb")
-    assert refuse(*service.backup_command(backup)).splitlines()[-2] == "./queue/dump.rdb"
+    assert doubt(*service.backup_command(backup))[-2] == "./queue/dump.rdb"
     service.server.shell("rm /data/queue/dump.rdb")
     succeed(*service.backup_command(backup))
     succeed("redis", "prepare", service.name, backup)
     prepared = Path(f"{service.data}.prepared")
     files = {str(path.relative_to(prepared)) for path in prepared.rglob("*") if path.is_file()}
     assert files == {"appendonly.aof", "dump.rdb", "temp-readings.csv"}
+
+
+def test_an_odd_file_is_named_and_everything_is_saved(build_images, tmp_path):
+    data, backup = tmp_path / "data", tmp_path / "backup"
+    data.mkdir()
+    (data / "photo").write_text("saved")
+    (data / "map").write_bytes(b"SQLite format 3\0")
+    saved = describe_files(data)
+    with task_with(data) as service:
+        assert "./map" in refuse("files", "backup", service, data, backup).splitlines()
+    (data / "photo").unlink()
+    assert "./map" in refuse("files", "prepare", data, backup).splitlines()
+    swap(data)
+    assert describe_files(data) == saved
+
+
+def test_a_file_that_changes_is_named(build_images, tmp_path):
+    data = tmp_path / "data"
+    data.mkdir()
+    (data / "log").write_bytes(os.urandom(20_000_000))
+    with (
+        task_with(data) as service,
+        subprocess.Popen(["sh", "-c", "while sleep 0.01; do echo >> log; done"], cwd=data) as writer,
+    ):
+        try:
+            (fault,) = doubt("files", "backup", service, data, tmp_path / "backup")
+        finally:
+            writer.kill()
+    assert "./log: file changed" in fault
+
+
+BUSY_MONGODB = replace(
+    CASES["mongodb"],
+    saved="""db.tokens.createIndex({user: 1}, {unique: true}); db.tokens.createIndex({at: -1}, {name: 'a }" b'});
+        db.tokens.insertMany(Array.from({length: 50000}, (_, user) => ({user, token: 'x'.repeat(300)})));
+        db.createCollection('my users', {collation: {locale: 'de'}});
+        db['my users'].createIndex({name: 1}, {unique: true, partialFilterExpression: {n: {$gt: NumberLong(5)}}});
+        db['my users'].createIndex({mail: 1}, {collation: {locale: 'simple'}});
+        db.createCollection('readings', {timeseries: {timeField: 'at', metaField: 'm'}});
+        db.readings.createIndex({m: 1, at: 1}); db.readings.insertOne({at: new Date(), m: 1});
+        db.createView('recent', 'tokens', [])""".replace("\n", ""),
+)
+# A login replaces a token, either with a new _id or with the same.
+LOGINS = """for (let user = 0; !db.stop.findOne(); user++) {
+    let old = db.tokens.findOneAndDelete({user});
+    db.tokens.insertOne(user % 2 ? old : {user});
+    sleep(1);
+}"""
+LIST_INDEXES = """['tokens', 'my users', 'readings'].forEach(
+    name => db[name].getIndexes().forEach(index => print(JSON.stringify(index, ['name', 'unique', 'collation']))))"""
+
+
+def evaluate(service, script):
+    return service.server.shell(f'{service.case.client} --eval "$(cat)"', script).splitlines()
+
+
+def back_up_during_logins(service, backup):
+    with ThreadPoolExecutor() as pool:
+        logins = pool.submit(evaluate, service, LOGINS)
+        wait_for(lambda: evaluate(service, "db.tokens.countDocuments({token: null})") != ["0"])
+        try:
+            return succeed(*service.backup_command(backup))
+        finally:
+            evaluate(service, "db.stop.insertOne({})")
+            logins.result()
+
+
+def test_busy_mongodb_loads_every_document_and_names_the_index_that_it_cannot_build(serve, tmp_path):
+    service = serve(BUSY_MONGODB)
+    indexes = set(evaluate(service, LIST_INDEXES))
+    assert "written to" not in succeed(*service.backup_command(tmp_path / "quiet"))
+    assert "The server was written to" in back_up_during_logins(service, tmp_path / "busy")
+
+    result = run("mongodb", "prepare", service.name, tmp_path / "busy")
+    assert result.returncode == 1
+    assert re.findall(r'(?m)^(.*) has all its documents.*"name":"(\w+)"', result.stdout) == [("shop.tokens", "user_1")]
+    service.swap_and_start()
+    assert set(evaluate(service, LIST_INDEXES)) == indexes - {'{"name":"user_1","unique":true}'}
+    # The dump can miss the token that was being replaced as it ended.
+    assert int(*evaluate(service, "db.tokens.distinct('user').length")) >= 49999
+    assert evaluate(service, "db.readings.find().toArray().length") == ["1"]
+
+
+def test_busy_replica_set_restores_with_every_index(serve, tmp_path):
+    initiate = 'rs.initiate({_id: "rs", members: [{_id: 0, host: "127.0.0.1"}]})'
+    script = f"until mongo --eval '{initiate}'; do sleep 1; done & exec docker-entrypoint.sh --replSet rs"
+    service = serve(replace(BUSY_MONGODB, variables={}, client="mongo --quiet shop", command=("sh", "-c", script)))
+    indexes = set(evaluate(service, LIST_INDEXES))
+    assert "written to" not in back_up_during_logins(service, tmp_path / "busy")
+    succeed("mongodb", "prepare", service.name, tmp_path / "busy")
+    service.swap_and_start()
+    assert set(evaluate(service, LIST_INDEXES)) == indexes
+    assert evaluate(service, "db.tokens.countDocuments({})") in (["49999"], ["50000"])
+
+
+@pytest.mark.nightly
+def test_mongosh_tells_whether_the_server_was_written_to(serve, tmp_path):
+    service = serve(replace(BUSY_MONGODB, image="mongosh", build=("build-mongo", "mongosh")))
+    assert "written to" not in succeed(*service.backup_command(tmp_path / "quiet"))
+    assert "The server was written to" in back_up_during_logins(service, tmp_path / "busy")
+
+
+def test_temporary_server_gets_the_services_tunables(serve, tmp_path):
+    """MongoDB 8 does not start without them on some kernels. A command that needs them stands for it here."""
+    tunables, backup = "glibc.pthread.rseq=1", tmp_path / "backup"
+    case = CASES["mongodb"]
+    service = serve(replace(case, variables={**case.variables, "GLIBC_TUNABLES": tunables}))
+    succeed(*service.backup_command(backup))
+    prepare = ("mongodb", "prepare", service.name, backup, "sh", "-c", '[ "$GLIBC_TUNABLES" ] && exec mongod')
+    succeed(*prepare)
+    (backup / "environment").unlink()  # as in a backup of an earlier version
+    assert "did not start" in refuse(*prepare)
+    succeed(*prepare, GLIBC_TUNABLES=tunables)
 
 
 def test_only_a_writable_parent_counts_as_a_user(build_images, tmp_path):
@@ -458,7 +582,7 @@ def test_sqlite_needs_every_database_of_the_volume(serve, tmp_path):
     service, backup = serve(SQLITE), tmp_path / "backup"
     service.server.shell("mkdir /data/more; sqlite3 /data/more/b.db", "create table orders as select 'paid';")
     service.server.shell("echo SQLite > /data/more/notes.db")
-    assert refuse(*service.backup_command(backup)).splitlines()[1:-1] == ["./more/b.db"]
+    assert doubt(*service.backup_command(backup))[1:-1] == ["./more/b.db"]
     refuse(*service.backup_command(backup), "/data/more/missing.db")
     succeed(*service.backup_command(backup), "/data/more/b.db")
     succeed("sqlite", "prepare", service.name, backup)
