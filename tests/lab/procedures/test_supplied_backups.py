@@ -78,6 +78,7 @@ def assert_passes(node, case, argument=""):
         "cold_backup_saves_or_names_every_directory",
         "cold_backup_notices_a_removed_volume",
         "cold_backup_covers_stopped_services_and_other_containers",
+        "cold_backup_notices_a_server_that_never_gets_the_signal",
         "cold_backup_notices_a_writer_outside_docker",
         "cold_restore_refuses_a_link_that_leads_elsewhere",
         "cold_restore_leaves_an_excluded_directory_alone",

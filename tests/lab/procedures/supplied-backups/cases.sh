@@ -122,6 +122,18 @@ cold_backup_covers_stopped_services_and_other_containers() {
     equal "$(restic dump latest /unsaved)" "$template"
 }
 
+cold_backup_notices_a_server_that_never_gets_the_signal() {
+    local server='sh -c "trap \"exit 143\" TERM; sleep 999 & wait"' name
+    local -A scripts=([wrapped]="$server; true" [direct]="exec $server" [idle]='sleep 999; true')
+    for name in "${!scripts[@]}"; do
+        docker service create -dq --no-resolve-image --name="$name" --init --mount="src=$name,dst=/data" --stop-signal=TERM \
+            --entrypoint=sh nginx -c "${scripts[$name]}"
+        await task "$name"
+    done
+    exits 1 cold current backup
+    equal "$(restic dump latest /killed)" wrapped
+}
+
 cold_backup_notices_a_writer_outside_docker() {
     fill /srv/data/wiki
     head -c 20M /dev/zero > /srv/data/wiki/a

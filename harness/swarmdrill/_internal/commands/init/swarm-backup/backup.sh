@@ -189,8 +189,8 @@ back_up() {
     stop_swarm
     list_killed_services > "$spool/killed"
     while read -r service; do
-        say "$service was killed at the end of its stop_grace_period or --stop-timeout, and may have lost data."
-        say "  Raise that period, make it handle its stop signal, or add it to MAY_BE_KILLED in backup.conf."
+        say "$service was killed before it had stopped by itself, and may have lost data. Raise its stop_grace_period or"
+        say "  --stop-timeout, let its start script use exec, make it handle its stop signal, or add it to MAY_BE_KILLED."
     done < "$spool/killed"
     say "Copying the data."
     each_node copy_node || fail "The data could not be copied, and no backup was made."

@@ -195,17 +195,28 @@ lock_for_stop() {
 # stop_container ID SECONDS: unlike `docker`, this outlasts any grace period.
 stop_container() { timeout "$(($2 + 120))" docker stop -t "$2" "$1"; }
 
+# Succeed if one of the processes on standard input has a handler for SIGTERM, which is 0x4000 in this mask.
+handles_term() { [[ $(xargs -I{} grep -sE '^SigCgt:.*[4-7c-f]...$' /proc/{}/status) ]]; }
+
+# is_wrapped CONTAINER: succeed if its init process runs a script that SIGTERM ends before its server has got the signal.
+is_wrapped() {
+    local script
+    script=$(pgrep -oP "$(docker container inspect -f '{{.State.Pid}}' "$1")") &&
+        ! handles_term <<< "$script" && pgrep -P "$script" | handles_term
+}
+
 # stop_task CONTAINER SERVICE SECONDS: if it has to be killed, record SERVICE with each of its writable mounts.
 stop_task() {
-    local mounts code end=$((SECONDS + $3))
+    local mounts code wrapped='' end=$((SECONDS + $3))
     local format="{{range .Mounts}}{{if .RW}}$2 {{or (index . \"Name\") .Source}}{{println}}{{end}}{{end}}"
+    if is_wrapped "$1"; then wrapped=yes; fi
     if ! { mounts=$(docker container inspect -f "$format" "$1") && stop_container "$1" "$3"; }; then
         # That is no error if the task has ended by itself.
         code=$(docker ps -qf "id=$1") && [[ ! $code ]] || return 1
     fi
     # Without a task history, Swarm removes the container at once, and only the time can tell.
     code=$(docker container inspect -f '{{.State.ExitCode}}' "$1") || code=$((SECONDS < end ? 0 : 137))
-    ((code != 137)) || echo "$mounts" >> "$RUN_DIR/killed"
+    if [[ $code == 137 || ($code == 143 && $wrapped) ]]; then echo "$mounts" >> "$RUN_DIR/killed"; fi
 }
 
 # stop_tasks PHASE: stop the tasks of that phase and the earlier ones. Reads lines of SERVICE SECONDS PHASE.
