@@ -15,9 +15,10 @@ from typing import Any
 
 import pytest
 
-from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
+from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, message
 from swarmdrill._internal.commands.certify import conclusion, run
+from swarmdrill._internal.execution import network
 from swarmdrill._internal.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.judge.attribution import LabHealth, MachineHealth
 from swarmdrill._internal.judge.data_model import DataBaseline
@@ -47,6 +48,7 @@ class OneMachine:
     engine_events: str = ""  # a line "TIME EVENT" for each start, stop or crash of the engine
     is_unreachable: bool = False
     client_machine = None  # a cluster's optional client machine, which is not a swarm node
+    lab = None
     health: Mapping[str, Any] = field(default_factory=dict)  # fields of `MachineHealth`
 
     # The cluster's interface.
@@ -102,6 +104,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         data=Data(),
         carry=(),
         keep=(),
+        probes=(),
         all_stacks=(),
         stack_names=(),
     )
@@ -136,6 +139,16 @@ def fake_health(monkeypatch: pytest.MonkeyPatch) -> None:
         return LabHealth((MachineHealth(machine.name, unreachable=unreachable, **machine.health),))
 
     monkeypatch.setattr("swarmdrill._internal.execution.health.read_health", health)
+    monkeypatch.setattr(network, "read_blocked", lambda _: [])
+
+
+def test_refusal_names_the_blocked_connections_that_may_explain_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(network, "describe_blocked_connections", lambda *_: ["blocked: vault:22 (tcp) from manager1"])
+    context = make_context(OneMachine())
+    problem = UsageProblem(message("prepare.0 failed"))
+    outcome = conclusion.build_refusal(problem, context.request, Disaster.STACK_REMOVED, context.cluster)
+    assert outcome.bad_request == "prepare.0 failed\nblocked: vault:22 (tcp) from manager1"
+    assert (outcome.verdict, outcome.has_unmet_need) == (DrillVerdict.UNKNOWN, False)
 
 
 def stuck_network_log(*, seconds_ago: int) -> str:
