@@ -70,6 +70,11 @@ def is_routine(attempt: BlockedAttempt, stacks: Mapping[str, ComposeFile], more_
     return attempt.protocol == "dns" and bool(_ROUTINE_LOOKUP.fullmatch(attempt.target) or attempt.target in registries)
 
 
+def choose_advice(drill: LoadedDrill) -> Message:
+    """Return how a drill file permits a blocked connection. A lab that runs `deploy` steps cannot be opened."""
+    return message("To permit a test server, add it to lab.allow.") if drill.spec.deploy else ALLOW_LIST_ADVICE
+
+
 def describe_blocked_connections(
     lab: Lab, stacks: Mapping[str, ComposeFile], advice: Message = ALLOW_LIST_ADVICE, more_images: Collection[str] = ()
 ) -> list[Message]:

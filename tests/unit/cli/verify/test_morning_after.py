@@ -92,7 +92,7 @@ def test_accepting_restores_again_after_a_change(job, change):
 def test_accepting_covers_no_other_problem(job, capsys, evidence, status):
     job.evidence = evidence
     assert job.run() == status
-    assert "accept it: " not in capsys.readouterr().out
+    assert (ACCEPT in capsys.readouterr().out) is (status != FAILED)
     assert job.run(ACCEPT) == status
     assert job.restores == 2
 

@@ -33,7 +33,8 @@ def restore(
         run_settings = lab_settings(settings, plan, offline_result.engine)
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))
-        return with_doubts(offline_result, [why]), ExitStatus.LAB_BROKE
+        result = with_doubts(offline_result, [why])
+        return result, result.verdict.exit_status
     config_notes = daemon_json.load_daemon_config(run_settings).dropped_keys_message  # keys that the lab ignores
     offline_result = replace(offline_result, notes=(*offline_result.notes, *config_notes))
     keys_by_address = {each.address: unlock.find_matching_key(key_text, each.files) for each in plan.members}
@@ -51,7 +52,7 @@ def restore(
     looks_like_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
     if not job.results or job.errors or not looks_like_verdict:  # a bad backup is a result, and no error
         result = with_doubts(result, [launcher.explain_missing_result(job, run_settings)])
-        return result, ExitStatus.LAB_BROKE if looks_like_verdict else status
+        return result, result.verdict.exit_status if looks_like_verdict else status
     return result, result.verdict.exit_status
 
 

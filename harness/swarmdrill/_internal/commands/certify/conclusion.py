@@ -123,7 +123,9 @@ def _has_tested_state(context: DrillContext, disaster: DisasterName) -> bool:
 def _read_firewall(request: DrillRequest, cluster: Cluster) -> tuple[Sequence[Message], Sequence[Message]]:
     """Return the notes on the connections that the firewall blocked, and a doubt if it did not stay in place."""
     try:
-        return network.describe_blocked_connections(cluster.lab, request.stacks), ()
+        return network.describe_blocked_connections(
+            cluster.lab, request.stacks, network.choose_advice(request.drill)
+        ), ()
     except LabBroken as problem:
         return (), [problem.message]
 
