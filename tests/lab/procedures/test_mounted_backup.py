@@ -106,7 +106,7 @@ def test_restore_that_opens_only_an_old_night_is_not_proven(product):
     restore = [{"run": f"cp -p /srv/backup/nights/old/count-0 {ORDERS}/count"}]
     status, result = verify(product, DRILL | {"restore": restore})
     assert status == 3
-    assert "count-0" in json.dumps(result["unknown_causes"])
+    assert "(match 3 of 3, " in json.dumps(result["unknown_causes"])
 
 
 @pytest.mark.nightly
