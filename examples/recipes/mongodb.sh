@@ -15,9 +15,9 @@ dump() {
     run mongodump --archive "$@" | gzip > dump.gz
     after=$(count_writes) || true
     if [[ $before != "$after" ]]; then
-        echo "The server was written to during the dump. Its collections may disagree, and a unique index may not build."
+        echo "The server was written to during the dump. Its collections may disagree, and a unique index may not build." >&2
     elif [[ ! $before && ! -e oplog ]]; then
-        echo "The image's shell did not tell whether the server was written to during the dump."
+        echo "The image's shell did not tell whether the server was written to during the dump." >&2
     fi
     save_files ! -path "$folder/*"
 }
@@ -38,7 +38,7 @@ load() {
     [[ ! -e oplog ]] || restore+=(--oplogReplay)
     # mongorestore gives up at the first index that it cannot build.
     if ! zcat dump.gz | "${restore[@]}"; then
-        echo "Loading the documents again, and then each index by itself."
+        echo "Loading the documents again, and then each index by itself." >&2
         zcat dump.gz | "${restore[@]}" --drop --noIndexRestore
         list_collections > "$work/collections"
         [[ -s $work/collections ]] || doubt "No index was built, because the dump's header cannot be read."

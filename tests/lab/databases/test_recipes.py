@@ -542,7 +542,10 @@ def test_busy_replica_set_restores_with_every_index(serve, tmp_path):
     service = serve(replace(BUSY_MONGODB, variables={}, client="mongo --quiet shop", command=("sh", "-c", script)))
     indexes = set(evaluate(service, LIST_INDEXES))
     assert "written to" not in back_up_during_logins(service, tmp_path / "busy")
-    succeed("mongodb", "prepare", service.name, tmp_path / "busy")
+    # mongorestore reports each _id that the dump has twice, and the log then corrects that document.
+    result = run("mongodb", "prepare", service.name, tmp_path / "busy")
+    assert result.returncode == 0, result.stdout
+    assert "Loading the documents again" not in result.stdout
     service.swap_and_start()
     assert set(evaluate(service, LIST_INDEXES)) == indexes
     assert evaluate(service, "db.tokens.countDocuments({})") in (["49999"], ["50000"])
