@@ -8,6 +8,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from lookalike.contents import Package
+from swarmdrill._internal.host.tools import parse_version
 from swarmdrill._internal.lab.machines.build.architecture import host_architecture
 
 # What debhelper does for units by default, which Docker's packaging keeps. The helpers obey policy-rc.d.
@@ -32,6 +33,7 @@ deb-systemd-invoke stop {units} || true
 """,
 }
 _DEBIAN_VERSION = re.compile(rb"(\d\d\.\d+\.\d+)\+dfsg\d(?=\0)")
+_GLIBC_VERSION = re.compile(rb"(?<=\0)GLIBC_\d[\d.]+(?=\0)")
 
 
 def run(*command: str | Path, cwd: Path | None = None) -> str:
@@ -58,7 +60,9 @@ def build_deb(package: Package, programs: Mapping[str, Path], pool: Path) -> Non
     files = {path: text.encode() for path, text in texts.items()}
     for path, name in package.programs.items():
         content = programs[name].read_bytes()
-        files[path] = without_debian_suffix(content) if name in ("docker", "dockerd") else content
+        if name in ("docker", "dockerd"):
+            content = without_debian_suffix(content)
+        files[path] = for_older_c_library(content) if name == "runc" else content
     with TemporaryDirectory() as scratch:
         tree = Path(scratch, "tree")
         for path, content in files.items():
@@ -79,6 +83,27 @@ def without_debian_suffix(program: bytes) -> bytes:
             struct.pack("<QQ", address, len(match[0])), struct.pack("<QQ", address, len(match[1]))
         )
     return program
+
+
+def for_older_c_library(program: bytes) -> bytes:
+    """Make Debian 13's runc run on Debian 12. All that it needs of glibc 2.38 is C23's variant of strtol.
+
+    So ask for the plain strtol, in the oldest version of glibc that the program names (elf(5), "Elf64_Vernaux").
+    """
+    oldest = min(_GLIBC_VERSION.findall(program), key=lambda name: parse_version(name.decode().removeprefix("GLIBC_")))
+    source, target = (program.index(struct.pack("<IH", _elf_hash(name), 0)) for name in (oldest, b"GLIBC_2.38"))
+    patched = bytearray(program.replace(b"\0__isoc23_strtol\0", b"\0strtol".ljust(17, b"\0")))
+    for offset in (0, 8):  # the version's hash and its name
+        patched[target + offset : target + offset + 4] = program[source + offset : source + offset + 4]
+    return bytes(patched)
+
+
+def _elf_hash(name: bytes) -> int:
+    value = 0
+    for byte in name:
+        value = (value << 4) + byte
+        value = (value ^ (value & 0xF0000000) >> 24) & 0x0FFFFFFF
+    return value
 
 
 def _address_of(program: bytes, offset: int) -> int:

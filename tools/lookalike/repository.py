@@ -21,8 +21,9 @@ from swarmdrill._internal.lab.machines.build.architecture import host_architectu
 _KEY_FILE = "gpg"
 _ENGINE_PACKAGES = ("docker.io", "docker-cli", "containerd")
 _PLUGIN_PACKAGES = ("docker-buildx", "docker-compose")
-# The later runc needs a newer C library than Debian 12 has, so these come from that suite.
-_BOOKWORM_ENGINE, _BOOKWORM_PACKAGES = "20.10.24", ("runc", "tini", "rootlesskit")
+# Later builds need a newer C library than Debian 12 has, so these come from that suite. Its runc would not do: it is
+# built with Go 1.19.8, which raises the limit of open files to the maximum and passes that on to every container.
+_BOOKWORM_ENGINE, _BOOKWORM_PACKAGES = "20.10.24", ("tini", "rootlesskit")
 # Docker's repository has no 26 for Debian 13.
 _SUITES_BY_ENGINE = {contents.OLD: ("bookworm",), contents.NEW: ("bookworm", "trixie")}
 
@@ -37,7 +38,9 @@ def build(root: Path) -> None:
         shared, _ = _unpack(_BOOKWORM_ENGINE, _BOOKWORM_PACKAGES, Path(scratch))
         for engine, suites in _SUITES_BY_ENGINE.items():
             plugins = _PLUGIN_PACKAGES if engine == contents.OLD else ()
-            programs, versions = _unpack(engine, (*_ENGINE_PACKAGES, *plugins), Path(scratch))
+            runtimes = ("runc",) if engine == contents.OLD else ()
+            programs, versions = _unpack(engine, (*_ENGINE_PACKAGES, *plugins, *runtimes), Path(scratch))
+            shared |= {name: programs[name] for name in runtimes}
             for suite, pool in pools.items():
                 packages = contents.engine_packages(engine, versions["containerd"], suite) if suite in suites else []
                 if plugins:
