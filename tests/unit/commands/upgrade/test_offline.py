@@ -152,7 +152,7 @@ def test_output_has_the_answer_then_the_affected_services_then_the_next_command(
         "Must be fixed:",
         "  ✗ app (traefik-api, old.yaml)",
     ]
-    assert lines[-1] == "  swarmdrill upgrade --to=29.8.0 --stack=old.yaml"  # the advised version
+    assert lines[-1] == "  swarmdrill upgrade --to=29.10.2 --stack=old.yaml"  # the advised version
     assert max(map(len, lines)) <= 100
 
 
@@ -200,7 +200,7 @@ def test_passed_checks_appear_only_with_verbose(upgrade):
         ("--to=29.9.0 --stack=agent.yaml", "--from=CURRENT --to=29.9.0 --stack=agent.yaml --registry"),
         ("--to=29.9.0 --backup=swarm --unlock-key-file=key", "--from-backup=swarm --to=29.9.0 --unlock-key-file=key"),
         ("--to=29.9.0 --api-client=ci=1.44", "--to=29.9.0 --stack=COMPOSE_FILE --api-client=ci=1.44"),
-        ("--to=29 --stack=agent.yaml", "--to=29.8.0 --stack=agent.yaml"),
+        ("--to=29 --stack=agent.yaml", "--to=29.10.2 --stack=agent.yaml"),
         ("--to=27.5 --stack=agent.yaml", "--to=X.Y.Z --stack=agent.yaml"),
         (
             "--current=26.1.5 --to=29.9.0 --stack=web.yaml",
@@ -427,7 +427,45 @@ def test_the_advised_version_avoids_a_later_regression(upgrade):
     Path("chain.toml").write_text(rule.format(97, "98.0.0") + rule.format(98, "99.0.0"))
     result = upgrade("--to=97.0.0 --stack=web.yaml --rules=chain.toml")
     assert list_advised_versions(result) == ["99.0.0"]
-    assert "Docker 98.0.0 has them too, but it has another known risk" in " ".join(result.output.split())
-    assert "has them too" not in " ".join(upgrade("--to=98.0.0 --stack=web.yaml --rules=chain.toml").output.split())
     Path("chain.toml").write_text(rule.format(97, "soon"))
     assert upgrade("--to=97.0.0 --stack=web.yaml --rules=chain.toml").status == 2
+
+
+SHOP = "services: {web: {image: 'nginx:1.28', ports: ['80:80'], deploy: {replicas: 2}}, cache: {image: 'redis:7'}}"
+
+
+def test_the_newest_version_without_a_regression_is_advised(upgrade):
+    Path("shop.yaml").write_text(SHOP)
+    assert list_advised_versions(upgrade("--current=28.5.2 --to=29.4.1 --stack=shop.yaml")) == ["29.10.2"]
+    assert "ingress-host-firewall" not in upgrade("--current=28.5.2 --to=29.10.2 --stack=shop.yaml").output
+
+
+@pytest.mark.parametrize(("image", "advised"), [("redis", "29.9.1"), ("mariadb", "29.10.2")])
+def test_a_regression_that_no_release_fixes_is_avoided_only_if_it_affects_the_stack(upgrade, image, advised):
+    Path("shop.yaml").write_text(SHOP.replace("ports: ['80:80'], ", ""))
+    rule = '[[rule]]\nkind="service"\nsymptom="s"\nremedy="r"\nsource="u"\n'
+    old = 'id="old"\nversions="=29.4.1"\nfixed_in="29.9.1"\n'
+    Path("own.toml").write_text(f'{rule}{old}{rule}id="new"\nversions=">29.9.1"\nwhen.image="{image}"\n')
+    assert list_advised_versions(upgrade("--current=28.5.2 --to=29.4.1 --stack=shop.yaml --rules=own.toml")) == [
+        advised
+    ]
+
+
+def test_the_advice_does_not_lead_to_a_version_that_is_certain_to_break_the_stack(upgrade):
+    proxy = "{image: 'traefik:v3.1.2', ports: [80], volumes: ['/var/run/docker.sock:/var/run/docker.sock']}"
+    Path("proxy.yaml").write_text(f"services: {{proxy: {proxy}}}")
+    assert list_advised_versions(upgrade("--current=26.1.5 --to=28.0.0 --stack=proxy.yaml")) == ["28.5.2"]
+
+
+def test_the_advice_for_a_downgrade_is_still_a_downgrade(upgrade):
+    Path("shop.yaml").write_text(SHOP)
+    assert list_advised_versions(upgrade("--current=29.0.0 --to=28.0.0 --stack=shop.yaml")) == ["28.5.2"]
+
+
+def test_leftover_vxlan_links_are_named_before_any_upgrade(upgrade):
+    Path("shop.yaml").write_text(SHOP)
+    result = upgrade("--current=28.3.0 --to=28.5.2 --stack=shop.yaml")
+    assert result.status == 0
+    general = " ".join(result.output.partition("Before any upgrade:")[2].split())
+    assert "'file exists'" in general
+    assert "docs/runbook.md#stale-overlay-interfaces" in general

@@ -27,6 +27,7 @@ from swarmdrill._internal.commands.upgrade.preflight.checks import (
     check_start_version,
     check_stated_version,
     run_preflight_checks,
+    warn_of_leftover_vxlan_links,
 )
 from swarmdrill._internal.commands.upgrade.preflight.configuration import check_without_engine
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts, engine_version
@@ -140,7 +141,7 @@ def run_checks(
     start_version = "" if has_node_versions else current_version or stated_version
     for previous, target in pairwise([start_version, *target_versions]):  # each hop of the upgrade
         check = partial(check_risks, rules, swarms=swarms, daemon_config=daemon_config, previous_version=previous)
-        results += check_with_advice(rules, target, check)
+        results += check_with_advice(rules, target, check, current_versions(nodes, previous))
         results += [*list_unmatched_risks(rules, current_versions(nodes, previous), target, results)]
         min_api = rules.default_min_api(target)
         why = message(
@@ -160,7 +161,7 @@ def run_checks(
                 )
         results += check_without_engine(target, daemon_config, api_clients, why, min_api)
     if target_versions and not current_version:  # a rehearsal has its own list of what it does not cover
-        results += check_node_names(swarms)
+        results += [*check_node_names(swarms), warn_of_leftover_vxlan_links()]
         if not api_clients:
             results += check_outside_clients(rules, target_versions[-1], swarms, daemon_config, start_version)
         results += list_blind_spots(rules, target_versions[-1], swarms, daemon_config)

@@ -157,6 +157,13 @@ def check_node_names(swarms: Sequence[SwarmFacts]) -> Iterator[Check]:
         yield Check("node-names", CheckResult.WARNING, finding, advice, message("your swarm"))
 
 
+def warn_of_leftover_vxlan_links() -> Check:
+    """Warn of libnetwork#1765, which any restart of Docker can cause on a node with an overlay network."""
+    finding = message("a restart can leave a VXLAN link behind, so that tasks on its network fail with 'file exists'")
+    advice = message("Remove the link as in docs/runbook.md#stale-overlay-interfaces (libnetwork#1765).")
+    return Check("leftover-vxlan", CheckResult.WARNING, finding, advice, message("your swarm"))
+
+
 def missing_backup_check() -> Check:
     advice = message("Pass one with --backup, and test it with `swarmdrill verify`.")
     finding = message("no backup of your swarm was checked").with_kind(NoteKind.OUT_OF_SCOPE)
