@@ -106,3 +106,11 @@ def test_trace_of_a_task_is_not_quoted() -> None:
     log = bash(f"sh -xc ': server --auth one{PLANTED}; echo No licence' 2>&1")
 
     assert safe_lines(log) == ["No licence"]
+
+
+@pytest.mark.parametrize(("lines", "is_cut"), [(3, False), (5000, True)])
+def test_transcript_shows_where_output_is_cut(node: Node, monkeypatch, lines: int, is_cut: bool) -> None:
+    shown = []
+    monkeypatch.setattr(steps.trace, "emit_command_finished", lambda *_, stdout, **__: shown.append(stdout))
+    node.run("bash", f"seq {lines}")
+    assert shown[0].startswith("[...]\n") is is_cut

@@ -299,7 +299,7 @@ def run_shell_line(
         machine.name,
         command,
         exit_status=status,
-        stdout=result.masked_output,
+        stdout=f"[...]\n{result.masked_output}" if long_output else result.masked_output,
         stderr=str(interruption),
         duration=time.monotonic() - started,
         why=message("a step of the procedure"),
