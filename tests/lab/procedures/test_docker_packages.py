@@ -44,6 +44,13 @@ EXPECTED = {
 }
 
 
+def check_checklists_ticket(ticket: str) -> None:
+    assert "The procedure rebooted swarm-m1. The lab had created `/var/run/reboot-required` on swarm-m1." in ticket
+    assert "open files: the host's maximum → 1024" in ticket
+    assert ticket.count("✓ Worked") == 2
+    assert "~debian" not in ticket
+
+
 @pytest.mark.parametrize("case", EXPECTED)
 def test_procedure_gets_its_result(product: Product, repository: dict[str, str], case: str) -> None:
     status, words = EXPECTED[case]
@@ -53,6 +60,8 @@ def test_procedure_gets_its_result(product: Product, repository: dict[str, str],
     assert process.returncode == status, process.stdout + process.stderr
     if case.endswith("move-to-docker-ce"):  # the nodes run Debian 13
         assert " trixie, containerd 2" in (reports / "upgrade.md").read_text(encoding="utf-8")
+    if case.startswith("apt-upgrade-checklist"):
+        check_checklists_ticket((reports / "upgrade.md").read_text(encoding="utf-8"))
     if status == 1:
         assert words in json.loads((reports / "upgrade.json").read_bytes())["causes"]
     elif status == 2:
@@ -62,7 +71,7 @@ def test_procedure_gets_its_result(product: Product, repository: dict[str, str],
 @pytest.mark.parametrize(
     ("case", "causes", "rollback_words"),
     [
-        ("held-packages/drill", [], ["apt-mark unhold ", f" docker-ce=5:{OLD}-", "apt-mark hold ", "On swarm-m1"]),
+        ("held-packages/drill", [], ["dpkg --set-selections", "On swarm-m1"]),
         ("own-rollback/releases-holds", [], ["apt-mark unhold docker-ce docker-ce-cli", "Worked"]),
         ("own-rollback/forgets-holds", ["own-rollback-failed"], ["This failed in the lab"]),
     ],

@@ -252,3 +252,14 @@ def test_playbook_upgrades_and_reboots_the_nodes_by_itself(product: Product) -> 
     assert report["verdict"] == "go", report["reasons"]
     assert [step["rebooted"] for step in report["steps"]] == [True]
     assert [command["machines"] for command in report["commands"]] == [["client"], ["manager1"]]
+
+
+def test_built_in_procedure_rolls_back_with_the_tickets_commands(product: Product) -> None:
+    web = read_yaml(ROOT / "examples" / "upgrade" / "compose.yaml").data["services"]["web"]
+    (product.tmp_path / "compose.yaml").write_text(yaml.safe_dump({"version": "3.8", "services": {"web": web}}))
+    report = run_upgrade(product, f"--stack={product.tmp_path / 'compose.yaml'}", "--managers=1", "--workers=0")
+    assert report["verdict"] == "go", report["reasons"]
+    ticket = (product.tmp_path / "reports" / "upgrade.md").read_text(encoding="utf-8")
+    assert ticket.count("✓ Worked") == 2
+    assert report["way_back"][0]["replacement_reason"] == ""
+    assert ticket.index("kill -STOP") < ticket.index("echo Saved.") < ticket.index("## Rollback")

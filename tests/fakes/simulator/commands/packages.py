@@ -8,13 +8,16 @@ from pathlib import Path
 from fakes.simulator.commands.project import Project
 from fakes.simulator.commands.transfers import add_transfer_commands
 from fakes.simulator.daemon import IMAGE, SETTINGS, Daemon
-from fakes.simulator.files import File
+from fakes.simulator.files import File, ShellError
 from fakes.simulator.handlers import Command
+from fakes.simulator.shell.dispatch import run
+from fakes.simulator.state_directory import SWARM
 from fakes.task_files import task_files
 from swarmdrill._internal.commands.upgrade.procedure import apt_mirror, nodes
 from swarmdrill._internal.lab.machines.build import packages
 
 INSTALL = r".*apt-get install .*confold docker\.io=(\S+)"
+CHECK_SAVED = r"bash -ec '\n.*echo Ready\.\n'"
 
 
 class Packages:
@@ -23,12 +26,14 @@ class Packages:
     def __init__(self, project: Project) -> None:
         self.history: list[tuple[str, str]] = []  # each change of an engine: the machine and its new version
         self.effects: dict[str, Callable[[Daemon], object]] = {}  # by version: what a change to it does to a node
-        self.held: list[str] = []  # the packages that apt holds on every node
+        self.pasted: list[str] = []  # the blocks of the ticket that the nodes have run
+        self.asked_to_reboot: list[str] = []
         self.offered: dict[str, list[str]] = {}  # each package's versions on the lab's mirror
         self.missing_files: list[str] = []  # what that mirror was asked for in vain
         self.rebooted: list[str] = []
         self.not_enabled: set[str] = set()  # the machines on which Docker does not start at boot
         self._installed: dict[str, str] = {}
+        self._saved: dict[str, str] = {}
         self._world = project.world
         project.patch.setattr(nodes, "provide_mirror", lambda *_: None)
         project.patch.setattr(apt_mirror, "find_failures", lambda _: [])
@@ -40,15 +45,23 @@ class Packages:
         handlers.reply(r"mkdir -p (/var/cache/swarmdrill/\S+); ls \1", "docker.deb\n")
         handlers.reply(r"\S+ apt-get install .* (--simulate \S+|--fix-broken)|dpkg --unpack .*")
         handlers.add(r"set -- /var/cache/swarmdrill/(\S+)\n.*", lambda command: f"docker.io={command.match[1]} ")
-        handlers.add("apt-mark showhold", lambda _: "\n".join(self.held))
-        handlers.reply(r"apt-mark (un)?hold .*")
-        handlers.reply(r"for file in .* Package; done", "docker.io\n")
+        handlers.perform(r"(?:export APT_CONFIG=\S+\n)?(bash -ec '\n.*echo Saved\.\n')", self._save)
+        handlers.reply(r"(?:export APT_CONFIG=\S+\n)?set -- /var/local/.*")
+        handlers.perform(CHECK_SAVED, lambda command: self.pasted.append(command.match[0]))
+        handlers.add(r"bash -ec '\n.*echo Installed\.\n'", self._install_saved)
+        handlers.reply(r"""bash -ec '|'|cd "\$\(data-root\)"|rm -rf swarm-backup\.new|dockerd=.*|\(trap "kill .*""")
+        handlers.perform(r"rm -rf swarm-backup; mv .*", self._copy_state)
+        handlers.add(r'test -d "\$\(data-root\)/swarm-backup" && (?:echo Ready\.|(.*))', self._run_rest)
+        handlers.add(r'cd "\$\(data-root\)" && (?:test -d \S+ && )?rm -rf swarm && cp .*', self._restore_state)
+        handlers.perform(
+            r"echo .* > /var/run/reboot-required;.*", lambda command: self.asked_to_reboot.append(command.daemon.name)
+        )
         handlers.reply(r"tail \S+ \S+/free-networks.output .*")
         handlers.reply(r"docker volume ls --cluster .*")
         handlers.reply(r"dpkg-query .*", "docker.io\n")
         handlers.reply(r"systemctl daemon-reload|systemctl restart containerd|! mountpoint .*")
         handlers.reply(r"systemctl disable .* swarmdrill-workload.service")
-        handlers.reply(r"rm -f \S+free-networks.service; .*|touch /run/swarmdrill-\S+|trap 'kill .*|kill -STOP .*")
+        handlers.reply(r"rm -f \S+free-networks.service; .*|touch /run/swarmdrill-\S+")
         handlers.reply(r"systemctl is-system-running.*", "running\n")
         handlers.add(r"\[ ! -e /run/swarmdrill-\S+ \] \|\| echo old", self._report_marker)
         handlers.add(r"! systemctl is-failed --quiet docker .*", _read_start_error)
@@ -66,6 +79,34 @@ class Packages:
 
     def _install(self, command: Command) -> None:
         self._installed[command.daemon.name] = command.match[1]
+
+    def _save(self, command: Command) -> None:
+        self.pasted.append(command.match[1])
+        self._saved[command.daemon.name] = command.daemon.version
+
+    def _install_saved(self, command: Command) -> str:
+        self.pasted.append(command.match[0])
+        self._run(command, "systemctl stop docker.socket docker")
+        try:
+            self._run(command, f"apt-get install --force-confold docker.io={self._saved[command.daemon.name]}")
+        finally:
+            self._run(command, "systemctl start docker || systemctl is-failed --quiet docker")
+        return "Installed.\n"
+
+    def _copy_state(self, command: Command) -> None:
+        self._run(command, f"rm -rf {SWARM}-backup && cp -a {SWARM} {SWARM}-backup")
+
+    def _restore_state(self, command: Command) -> str:
+        return self._run(command, f"rm -rf {SWARM} && cp -a {SWARM}-backup {SWARM}")
+
+    def _run_rest(self, command: Command) -> str:
+        return self._run(command, command.match[1] or "true")
+
+    def _run(self, command: Command, line: str) -> str:
+        result = run(self._world, command.daemon, line)
+        if result.exit_status:
+            raise ShellError(result.stderr)
+        return result.stdout
 
     def _reboot(self, command: Command) -> None:
         self.rebooted.append(command.daemon.name)

@@ -1,7 +1,9 @@
 """Complete runs of `upgrade` on a simulated swarm, with the operator's own steps or without a backup of the state."""
 
+import re
 import time
 from pathlib import Path
+from textwrap import dedent
 
 import pytest
 
@@ -13,7 +15,6 @@ from fakes.simulator.daemon import SETTINGS
 from fakes.simulator.deviations import Deviation
 from fakes.simulator.files import File, ShellError
 from fakes.simulator.shell.dispatch import run
-from fakes.simulator.state_directory import SWARM
 from swarmdrill._internal.base import trace, waiting
 from swarmdrill._internal.base.events import StepFinished
 from swarmdrill._internal.base.messages import message
@@ -49,14 +50,7 @@ class Rehearsal:
         self.packages, self.probes = Packages(project), HttpProbes(project.world)
         self.report, self.rebooted = {}, self.packages.rebooted
         project.handlers.reply("ss -Hltn .*", "LISTEN")
-        project.handlers.add(
-            r'cd "\$\(data-root\)" && (?:test -d \S+ && )?rm -rf (\S+) && cp -a (\S+) \1', self._copy_state
-        )
         project.handlers.perform(r"sleep (\d+)", self._sleep)
-
-    def _copy_state(self, command):
-        target, source = (Path(SWARM).with_name(each) for each in command.match.groups())
-        return run(self.world, command.daemon, f"rm -rf {target} && cp -a {source} {target}").stdout
 
     def _sleep(self, command):
         """Let the time pass, and the lab's background threads with it."""
@@ -101,6 +95,7 @@ def test_only_manager_is_drained_rebooted_and_activated(rehearsal):
     assert rehearsal.run(DATABASE, data=DATA, upgrade=steps) == [0]
     assert rehearsal.rebooted == ["manager1"]
     assert "a new kernel" in rehearsal.ticket
+    assert "The procedure rebooted manager1." in rehearsal.ticket
     assert "draining and rebooting" not in rehearsal.ticket
     assert f"On manager1: ` {DRAIN['run']} `" in rehearsal.ticket
     assert "only one replica" not in rehearsal.ticket  # its downtime was measured
@@ -523,13 +518,14 @@ def downgrade_node(name, pause=30):
     return {"run": f"apt-get install docker.io={OLD}\n{RESTART}\nsleep {pause}", "on": name}
 
 
-def test_ticket_gives_the_commands_of_the_downgrade_and_releases_holds(rehearsal):
-    rehearsal.packages.held = ["docker.io", "linux-image-amd64"]
+def test_ticket_gives_the_very_commands_that_the_lab_ran(rehearsal):
     assert rehearsal.run(upgrade={"steps": [upgrade_node("manager1", pause=20)]}) == [0]
-    (downgrade,) = rehearsal.report["way_back"][0]["commands"]
-    lines = downgrade["run"].splitlines()
-    assert (lines[0], lines[-1]) == ("apt-mark unhold docker.io", "apt-mark hold docker.io")
-    assert f"docker.io={OLD}" in rehearsal.ticket.partition("## Rollback")[2]
+    ticket = Path("reports/upgrade.md").read_text(encoding="utf-8")
+    blocks = [dedent(block) for block in re.findall(r"```sh\n(.*?)\n +```", ticket, re.DOTALL)]
+    backup, save, _upgrade, check, downgrade = blocks
+    assert [save, check, downgrade] == rehearsal.packages.pasted
+    assert 'cd "/var/lib/docker"' in backup
+    assert "mv swarm-backup.new swarm-backup" in backup
     assert 'cd "/var/lib/docker" && test -d swarm-backup && rm -rf swarm' in rehearsal.ticket
 
 
@@ -542,6 +538,7 @@ def test_own_rollback_takes_the_place_of_the_downgrade(rehearsal):
     assert (own["is_own"], own["works"], own["commands"], restore["works"]) == (True, True, [], True)
     assert rehearsal.ticket.partition("## Rollback")[2].count(f"apt-get install docker.io={OLD}") == 3
     assert "your own rollback" not in rehearsal.ticket
+    assert "save the installed packages" not in rehearsal.ticket
     steps, total = rehearsal.report["steps"], rehearsal.report["requests"]
     assert [sum(step["requests"][key] for step in steps) for key in ("sent", "failed")] == [
         total["sent"],
@@ -581,3 +578,14 @@ def test_interface_that_the_lab_removes_during_a_rollback_is_a_repair(rehearsal,
     assert rehearsal.run(upgrade={"after": [WAIT]}) == [0]
     assert ("`ip link delete`: vx-1" in rehearsal.ticket) == is_recent
     assert ("Worked" in rehearsal.ticket) != is_recent
+
+
+@pytest.mark.parametrize(("workers", "asked"), [(0, ["manager1"]), (2, ["manager1", "worker1"])])
+def test_every_node_but_the_last_of_several_asks_for_a_reboot(rehearsal, workers, asked):
+    names = ["manager1", "worker1", "worker2"][: workers + 1]
+    assert rehearsal.run(upgrade={"steps": [upgrade_node(name, pause=20) for name in names]}) == [0]
+    assert sorted(rehearsal.packages.asked_to_reboot) == asked
+    assert (
+        f"rebooted no node. The lab had created `/var/run/reboot-required` on {', '.join(asked)}." in rehearsal.ticket
+    )
+    assert "rebooting nodes (your steps rebooted none)" in rehearsal.ticket

@@ -21,6 +21,7 @@ from swarmdrill._internal.commands.upgrade import comparison, rollback
 from swarmdrill._internal.commands.upgrade.outcome import RollbackResult
 from swarmdrill._internal.judge.attribution import difference_finding, timeout_finding
 from swarmdrill._internal.judge.observation import Baseline, Observation
+from swarmdrill._internal.judge.policy import Policy
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.observe.state import ClusterState, SwarmObject
@@ -36,6 +37,7 @@ def without_outages(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rollback, "describe_outages", lambda *_: ())
     monkeypatch.setattr(rollback, "list_commands", lambda *_: ())
     monkeypatch.setattr(rollback, "list_repairs", lambda *_: ())
+    monkeypatch.setattr(rollback, "read_policy", lambda _: Policy())
 
 
 class Rollback(NamedTuple):
@@ -77,7 +79,7 @@ def roll_back_from_backup(monkeypatch: pytest.MonkeyPatch, engine_version: str, 
         traffic=Mock(),
         repeat_traffic=Mock(),
         roles=None,
-        spec=SimpleNamespace(stack_names=(), judge=SimpleNamespace(accept=())),
+        declared=None,
         step_runner=SimpleNamespace(runs=[]),
         journal=Journal(backups=[backup], checkpoints=[without_data]),
         requires_same_ids=True,  # the procedure restores the swarm's state, so it must undo the later writes

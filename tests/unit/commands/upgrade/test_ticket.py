@@ -9,6 +9,7 @@ import pytest
 
 from fakes.drilled.upgrades import decide_outcome, step, successful_upgrade
 from swarmdrill._internal.base.messages import quoted
+from swarmdrill._internal.base.note_kinds import NoteKind
 from swarmdrill._internal.cli.upgrade.user_drill import describe_procedure
 from swarmdrill._internal.commands.upgrade.job import ComparisonResult
 from swarmdrill._internal.commands.upgrade.outcome import (
@@ -213,3 +214,18 @@ def test_tab_in_a_command_is_kept():
     command = "cut -d'\t' -f1"
     ticket = render(outcome_with(procedure=Procedure(steps=[DrillCommand(command, "client")]), repeat=command))
     assert ticket.count(command) == 2
+
+
+def test_images_that_the_lab_replaced_are_named():
+    note = quoted("app_web: the lab's built-in nginx replaces the official image").with_kind(NoteKind.ROUTINE)
+    assert note in section(decide_outcome(successful_upgrade(untried=[note])), "Not covered")
+
+
+def test_first_step_links_a_backup_if_the_lab_has_recorded_none():
+    assert "docs/maintenance-backup.md" in section(outcome_with(procedure=Procedure()), "Procedure").splitlines()[1]
+
+
+def test_rebooted_nodes_have_their_production_names():
+    fields = {"rebooted": ["manager1"], "reboot_required": ["manager1", "manager2"], "hosts": {"manager1": "alpha"}}
+    procedure = section(outcome_with(procedure=Procedure(), **fields), "Procedure")
+    assert "rebooted alpha. The lab had created `/var/run/reboot-required` on alpha, manager2." in procedure

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from fakes.simulator.commands.database import FakeDatabase
-from fakes.simulator.commands.packages import INSTALL, Packages
+from fakes.simulator.commands.packages import CHECK_SAVED, INSTALL, Packages
 from fakes.simulator.commands.probes import HttpProbes
 from fakes.simulator.commands.project import DATABASE, USERS_FILE, USERS_QUERY, WEB, WEB_PROBE, simulated_project
 from fakes.simulator.commands.queue_worker import working_through_queue
@@ -159,7 +159,7 @@ def test_downgrade_that_apt_refuses_is_not_reported_as_having_worked(upgrade):
         raise ShellError("E: Held packages were changed")
 
     upgrade.project.provider.capabilities = {ENGINE_CHANGE}
-    upgrade.project.handlers.add(rf".* --simulate \S+/{OLD}/\S+", refuse)
+    upgrade.project.handlers.add(CHECK_SAVED, refuse)
     assert upgrade.run() == [0]
     assert "Held packages were changed" in upgrade.report["way_back"][0]["replacement_reason"]
     downgrade = Path("reports/upgrade.md").read_text().partition("## Rollback")[2].partition("\n2. ")[0]

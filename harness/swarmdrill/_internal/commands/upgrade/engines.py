@@ -14,12 +14,14 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, sum
 from swarmdrill._internal.commands.upgrade.actions import ActionLog
 from swarmdrill._internal.commands.upgrade.comparison import wait_for_workload
 from swarmdrill._internal.commands.upgrade.images import ImageTracker
+from swarmdrill._internal.commands.upgrade.rollback_script import RollbackScript
 from swarmdrill._internal.execution import provisioning
 from swarmdrill._internal.host.tools import parse_version
 from swarmdrill._internal.lab.faults.engines import DAEMON_FILE
 from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.machines.build import packages, releases
 from swarmdrill._internal.lab.machines.capabilities import ENGINE_CHANGE
+from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.lab.servers.shares import list_shares
 from swarmdrill._internal.lab.swarm.boot import require_version
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -37,13 +39,9 @@ PACKAGE_DIRECTORY = "/var/cache/swarmdrill"
 INSTALL_SECONDS = 300
 APT_INSTALL = (
     "DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --reinstall --allow-downgrades "
-    "--option=Dpkg::Options::=--force-confold"
+    "--allow-change-held-packages --option=Dpkg::Options::=--force-confold"
 )
-# A script at this path that exits with 101 prevents packages from starting services (invoke-rc.d(8)).
-_POLICY_RC_PATH = "/usr/sbin/policy-rc.d"
-_FORBID_SERVICE_STARTS = f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY_RC_PATH}; chmod +x {_POLICY_RC_PATH}"
-_ALLOW_SERVICE_STARTS = f"rm {_POLICY_RC_PATH}"
-_STOP_DOCKER, _START_DOCKER = "systemctl stop docker.socket docker", "systemctl start docker"
+_START_DOCKER = "systemctl start docker"
 _RELOAD_UNITS = "systemctl daemon-reload"
 _RESTART_CONTAINERD = "systemctl restart containerd"
 # Print NAME=VERSION for each package in the directory $1, and write an APT_CONFIG that offers them to apt.
@@ -64,10 +62,10 @@ GOSSIP_SECONDS, MAX_GOSSIP_RESTARTS = 15, 4
 
 @dataclass(frozen=True)
 class EngineChange:
-    replacement_reason: Message  # why the nodes were replaced; empty if the packages were installed in place
-    seconds: float  # the time until every manager was ready again
-    leaderless_seconds: float | None  # None if there was no election
-    problem: Message  # empty if the nodes recovered
+    replacement_reason: Message = NO_MESSAGE  # why the nodes were replaced; empty if they were changed in place
+    seconds: float = 0.0  # the time until every manager was ready again
+    leaderless_seconds: float | None = None  # None if there was no election
+    problem: Message = NO_MESSAGE  # empty if the nodes recovered
 
 
 @dataclass
@@ -85,14 +83,18 @@ class DockerInstaller:
     runtimes: dict[str, str] = field(default_factory=dict)  # the containerd and runc that ran, by release
     rejoined: dict[str, str] = field(default_factory=dict)  # the new id of each node that the user's steps made rejoin
     actions: ActionLog = field(default_factory=ActionLog)
+    rollback_script: RollbackScript = field(init=False)  # set when the nodes' packages are saved
+    why_not_saved: dict[str, Message] = field(default_factory=dict)  # by node; empty if it has its saved packages
 
     @property
     def cluster(self) -> Cluster:
         return self.context.cluster
 
-    def change_engine(self, machines: Sequence[Machine], engine: str) -> EngineChange:
+    def change_engine(
+        self, machines: Sequence[Machine], engine: str, replacement_reason: Message = NO_MESSAGE
+    ) -> EngineChange:
         """Install an engine on the nodes in parallel and wait for the managers. Raises LabBroken."""
-        replacement_reason = self.stage_packages(machines, engine)
+        replacement_reason = replacement_reason or self.stage_packages(machines, engine)
         if self.image_tracker:
             self.image_tracker.refresh(machines)
         # Time elections by the logs of the managers that stay up. If none does, use all: their logs survive the change.
@@ -173,13 +175,7 @@ class DockerInstaller:
         simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
         if simulation.exit_status == 0:
             return NO_MESSAGE
-        dependency_errors = [" ".join(line.split()) for line in simulation.stdout.splitlines() if "Depends:" in line]
-        error = dependency_errors[0] if dependency_errors else simulation.stderr.strip()
-        return message("{machine} reported: {words}", machine=machine, words=error)
-
-    def pin_packages(self, machine: Machine, engine: str) -> list[str]:
-        """Return NAME=VERSION for each of an engine's staged packages."""
-        return machine.shell.quietly(f"set -- {PACKAGE_DIRECTORY}/{engine}\n{_PIN_PACKAGES}").split()
+        return describe_apt_failure(machine, simulation)
 
     def install_on(self, machines: Sequence[Machine], engine: str) -> None:
         """Replace the nodes' packages in parallel. Raises as `install` does."""
@@ -188,25 +184,18 @@ class DockerInstaller:
 
     def install(self, machine: Machine, engine: str) -> None:
         """Replace a running node's packages. Raises ConditionNotMet with apt's error, or LabBroken for a lab fault."""
-        line = command = f"{APT_INSTALL} {' '.join(self.pin_packages(machine, engine))}"
+        line = f"{APT_INSTALL} {' '.join(_pin_packages(machine, engine))}"
         if parse_version(engine) < parse_version(self.engine_by_node[machine.name]):
             # Downgrading containerd orphans running containers (docs/docker-behaviour.md), so keep Docker stopped.
             machine.stop_docker()
-            line = f"{_FORBID_SERVICE_STARTS}; trap '{_ALLOW_SERVICE_STARTS}' EXIT; {command}"
-            guarded = f"(trap '{_ALLOW_SERVICE_STARTS}' EXIT; {command})"  # an operator's shell goes on afterwards
-            self.actions.add_commands([machine], _STOP_DOCKER, _FORBID_SERVICE_STARTS, guarded)
-        else:
-            self.actions.add_commands([machine], command)
-        line = f"export APT_CONFIG={PACKAGE_DIRECTORY}/{engine}.conf; {line}"
+            line = f"SYSTEMD_OFFLINE=1 {line}"
+        line = _offer(engine) + line
         self.engine_by_node[machine.name] = ""  # the version is unknown unless apt succeeds
         result = machine.run(line, why=message("replace the packages"), check=False, timeout=INSTALL_SECONDS)
         if result.exit_status != 0:
-            error = _last_line(result.stderr or result.stdout)
-            error_type = LabBroken if _LAB_FAULT_PATTERN.search(result.stdout + result.stderr) else ConditionNotMet
-            raise error_type(message("{machine} reported: {words}", machine=machine, words=error))
+            raise ConditionNotMet(describe_apt_failure(machine, result))
         self.engine_by_node[machine.name] = engine
         machine.run(_RELOAD_UNITS)  # not every package does that after replacing its unit
-        self.actions.add_commands([machine], _RELOAD_UNITS)
 
     def restart(self, machines: Sequence[Machine]) -> None:
         """Restart containerd and Docker, and unlock. Raises ConditionNotMet if an engine does not start."""
@@ -218,12 +207,16 @@ class DockerInstaller:
         """Stop Docker, and restart containerd meanwhile."""
         self.cluster.stop_docker(machines)
         self.cluster.on_each(lambda machine: machine.run(_RESTART_CONTAINERD), machines)
-        self.actions.add_commands(machines, _STOP_DOCKER, _RESTART_CONTAINERD)
 
-    def start(self, machines: Sequence[Machine]) -> None:
-        """Start Docker, unlock, and reload lost images. Raises ConditionNotMet if an engine does not start."""
+    def start(self, machines: Sequence[Machine], by: Callable[[Machine], None] | None = None) -> None:
+        """Start Docker, unlock, and reload lost images. Raises ConditionNotMet if an engine does not start.
+
+        `by` is an action that ends with Docker's start, and takes the place of the plain command.
+        """
+        if by is None:
+            self.actions.add_commands(machines, _START_DOCKER)
         try:
-            self.cluster.on_each(self._start, machines)
+            self.cluster.on_each(partial(self._start, by=by), machines)
         finally:
             if self.image_tracker:
                 self.image_tracker.note_engine_change(machines)
@@ -247,12 +240,12 @@ class DockerInstaller:
             error = _last_line(machine.engine_log(log_position) or machine.shell.quietly(_FAILED_UNIT_COMMANDS))
             raise ConditionNotMet(message("Docker does not start on {machine}: {words}", machine=machine, words=error))
 
-    def _start(self, machine: Machine) -> None:
+    def _start(self, machine: Machine, by: Callable[[Machine], None] | None = None) -> None:
         """Start and unlock one engine. Restart it if it does not open the gossip port after the unlock."""
         for restarts in range(MAX_GOSSIP_RESTARTS + 1):
             log_position = machine.engine_log_position()
-            machine.start_docker()
-            self.actions.add_commands([machine], _START_DOCKER)
+            start = by if by and not restarts else Machine.start_docker
+            start(machine)
             self.require_running(machine, log_position)
             if not self.unlock_key or machine not in self.cluster.managers:  # only managers are ever locked
                 return
@@ -307,6 +300,9 @@ class DockerInstaller:
             machines, paths, self.cluster.lab.directory / "beside", preexisting_files={}
         )
         self.engine_by_node |= {each.name: engine for each in machines}
+        for machine in machines:
+            lost = message("{machine} was replaced, so it lacks the saved packages", machine=machine)
+            self.why_not_saved[machine.name] = self.why_not_saved.get(machine.name) or lost
         try:
             upgrade.change_engine(self.cluster, machines, self.build_of(engine))
         finally:  # the nodes need their files even if the new engine did not start
@@ -330,6 +326,32 @@ class DockerInstaller:
         for share in list_shares(self.cluster.lab):  # it outlives the node, and other nodes keep writing to it
             paths = sorted({path for each in machines for path in _leave_out(PurePosixPath(share.path), paths, each)})
         return paths
+
+
+def describe_apt_failure(machine: Machine, result: CommandResult) -> Message:
+    """Return why a command with apt has failed. Raises LabBroken if the lab has caused that."""
+    lines = [" ".join(line.split()) for line in f"{result.stdout}\n{result.stderr}".splitlines()]
+    errors = [line for line in lines if "Depends:" in line] + [line for line in lines if line.startswith("E: ")]
+    error = errors[0] if errors else _last_line(result.stderr or result.stdout)
+    text = message("{machine} reported: {words}", machine=machine, words=error)
+    if _LAB_FAULT_PATTERN.search(result.stdout + result.stderr):
+        raise LabBroken(text)
+    return text
+
+
+def offer_staged_packages(machine: Machine, engine: str) -> str:
+    """Return a line of shell after which apt has an engine's staged packages, as if a repository offered them."""
+    _pin_packages(machine, engine)
+    return _offer(engine)
+
+
+def _offer(engine: str) -> str:
+    return f"export APT_CONFIG={PACKAGE_DIRECTORY}/{engine}.conf\n"
+
+
+def _pin_packages(machine: Machine, engine: str) -> list[str]:
+    """Return NAME=VERSION for each of an engine's staged packages."""
+    return machine.shell.quietly(f"set -- {PACKAGE_DIRECTORY}/{engine}\n{_PIN_PACKAGES}").split()
 
 
 def _last_line(text: str) -> str:

@@ -13,11 +13,11 @@ from functools import partial
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, summarize_error
-from swarmdrill._internal.commands.upgrade import holds
 from swarmdrill._internal.commands.upgrade.actions import ActionLog
 from swarmdrill._internal.commands.upgrade.attribution import OverloadGuard, require_restore_at_fault, rollback_failures
 from swarmdrill._internal.commands.upgrade.comparison import find_changes, wait_for_workload
 from swarmdrill._internal.commands.upgrade.decision import list_causes_of_no_go
+from swarmdrill._internal.commands.upgrade.downgrade import downgrade, save_packages
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
 from swarmdrill._internal.commands.upgrade.job import Incident, UpgradeResults
 from swarmdrill._internal.commands.upgrade.outcome import RollbackMethod, RollbackResult
@@ -27,11 +27,11 @@ from swarmdrill._internal.commands.upgrade.rollback_impact import (
     describe_outages,
     weigh_listed_stores,
 )
-from swarmdrill._internal.commands.upgrade.rollback_record import list_commands, list_repairs
+from swarmdrill._internal.commands.upgrade.rollback_record import list_commands, list_repairs, list_step_commands
 from swarmdrill._internal.execution.roles import current_leader
 from swarmdrill._internal.judge.attribution import difference_finding, is_timeout, timeout_finding
+from swarmdrill._internal.judge.findings import list_later_findings
 from swarmdrill._internal.judge.objects import with_credentials_of
-from swarmdrill._internal.judge.partial_losses import find_partial_losses
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
 from swarmdrill._internal.observe.engine_state import dockerd_pids
 from swarmdrill._internal.observe.state import ClusterState
@@ -41,10 +41,10 @@ from swarmdrill._internal.pipeline.control.lab_copy import take_lab_copy
 from swarmdrill._internal.pipeline.control.request import ControlRequest, judge_by_control
 from swarmdrill._internal.pipeline.disasters import DisasterTarget, cause_disaster
 from swarmdrill._internal.pipeline.history import add_snapshot
+from swarmdrill._internal.pipeline.proof_rule import read_policy
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 from swarmdrill._internal.pipeline.restore_stage import RestorePoint, read_restore_point, run_restore
 from swarmdrill._internal.pipeline.step_needs import UnmetStepNeed, require_step_needs_met
-from swarmdrill._internal.request.accept_rules import accepted_losses
 from swarmdrill._internal.request.drill_file import Disaster
 
 Problems = Sequence[Reason]
@@ -73,6 +73,14 @@ def back_up_for_rollback(deployment: Deployment) -> tuple[RestorePoint, Problems
     if after_backup := journal.checkpoints[-1].observation.state:  # only the backup may rotate credentials
         restore_point = replace(restore_point, state=with_credentials_of(restore_point.state, after_backup))
     return restore_point, failures
+
+
+def prepare_rollback(installer: DockerInstaller, results: UpgradeResults) -> None:
+    """Save the nodes' packages, and note the commands on which the lab's rollback depends. Raises LabBroken."""
+    notes, versions = results.notes, results.plan.request.versions
+    if notes.has_built_in_rollback:
+        notes.state_backup = [*list_step_commands(installer, installer.context.step_runner.runs, "backup")]
+    notes.package_backup = save_packages(installer, versions[0], versions[-1])
 
 
 @dataclass
@@ -117,7 +125,7 @@ class RollbackTester:
             except ConditionNotMet as problem:
                 failures.append(timeout_finding(summarize_error(problem)))
             else:
-                failures.extend(list_causes_of_no_go(own))
+                failures.extend(list_causes_of_no_go(own, read_policy(self._deployment.context.declared)))
                 outages.extend(describe_downtime(own.notes.downtime))
             return failures
 
@@ -166,12 +174,9 @@ class RollbackTester:
         """Put every node back on the original engine. Return why the nodes did not recover; empty if they did."""
         cluster, engine_by_node = self.installer.cluster, self.installer.engine_by_node
         upgraded = [each for each in cluster.machines if engine_by_node[each.name] != self.original_engine]
-        released = cluster.on_each(partial(holds.release_holds, self.installer), upgraded)
         self._deployment.context.container_reader.excuse_machines(each.name for each in upgraded)
-        change = self.installer.change_engine(upgraded, self.original_engine)
+        change = downgrade(self.installer, upgraded, self.original_engine)
         self._replacement_reason = change.replacement_reason
-        for machine in () if change.replacement_reason else upgraded:
-            holds.renew_holds(self.installer, machine, released[machine.name])
         return change.problem
 
     def _test_downgrade(self, before: ClusterState) -> Problems:
@@ -241,8 +246,8 @@ class RollbackTester:
         context.repeat_traffic()
         losses = judge_by_control(self._deployment, request) if request else []
         self._check_seconds = time.time() - began
-        partial_losses = find_partial_losses(context.journal.checkpoints[-1:], accepted_losses(context.spec))
-        return rollback_failures([*losses, *partial_losses])
+        later_findings = list_later_findings(context.journal.checkpoints[-1:], read_policy(context.declared))
+        return rollback_failures([*losses, *later_findings])
 
     def _run_and_record(self, method: RollbackMethod, step_number: int, action: Callable[[], Problems]) -> bool:
         started_at, self._check_seconds = time.time(), 0.0

@@ -12,13 +12,20 @@ from swarmdrill._internal.execution.steps import StepRun, command_of
 
 def list_commands(installer: DockerInstaller, built_in_runs: Sequence[StepRun]) -> Iterator[DrillCommand]:
     """Yield the steps of a built-in restore, and then the installer's commands."""
-    restore_runs = [run for run in built_in_runs if run.phase == "restore"]
-    for step, runs in groupby(restore_runs, key=lambda run: run.step):
+    yield from list_step_commands(installer, built_in_runs, "restore")
+    for command, machines in installer.actions.machines_by_command.items():
+        yield DrillCommand(command, "all", machines=sorted(machines))
+
+
+def list_step_commands(
+    installer: DockerInstaller, built_in_runs: Sequence[StepRun], phase: str
+) -> Iterator[DrillCommand]:
+    """Yield the steps of one phase of a built-in drill, such as its backup."""
+    runs_of_phase = [run for run in built_in_runs if run.phase == phase]
+    for step, runs in groupby(runs_of_phase, key=lambda run: run.step):
         # Only the lab's nodes have the program `data-root`.
         command = command_of(step).replace("$(data-root)", installer.cluster.managers[0].data_root())
         yield DrillCommand(command, step.on, machines=[run.machine for run in runs])
-    for script, machines in installer.actions.list_scripts().items():
-        yield DrillCommand(script, "all", machines=machines)
 
 
 def list_repairs(installer: DockerInstaller, since: float) -> Iterator[Message]:

@@ -12,7 +12,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsagePr
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quoted, summarize_error
 from swarmdrill._internal.base.note_kinds import NoteKind
 from swarmdrill._internal.base.phases import Milestone
-from swarmdrill._internal.commands.upgrade import comparison, holds, load, mixed_versions, task_changes
+from swarmdrill._internal.commands.upgrade import comparison, load, mixed_versions, task_changes
 from swarmdrill._internal.commands.upgrade.attribution import OverloadGuard, require_upgrade_at_fault
 from swarmdrill._internal.commands.upgrade.built_in import find_load_server, read_built_in_drill
 from swarmdrill._internal.commands.upgrade.engines import DockerInstaller
@@ -42,7 +42,7 @@ from swarmdrill._internal.commands.upgrade.procedure.stage import ProcedureStage
 from swarmdrill._internal.commands.upgrade.request import Depth
 from swarmdrill._internal.commands.upgrade.restored import origin
 from swarmdrill._internal.commands.upgrade.restored.plan import SwarmCopy
-from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback
+from swarmdrill._internal.commands.upgrade.rollback import RollbackTester, back_up_for_rollback, prepare_rollback
 from swarmdrill._internal.commands.upgrade.task_moves import TaskMoves
 from swarmdrill._internal.commands.upgrade.watch import SwarmWatch
 from swarmdrill._internal.execution.docker_failures import find_bugs_in_logs, is_secrets_remount_race, read_engine_logs
@@ -118,6 +118,7 @@ def rehearse_upgrade(
             images.refresh(cluster.machines)  # a backup that restarts Docker applies a changed daemon.json
             task_moves = TaskMoves.start(context, notes.left_data)
             restore_point = _back_up(deployment, task_moves, is_built_in=notes.has_built_in_rollback)
+        prepare_rollback(installer, results)
         membership = _read_membership(cluster, notes.not_covered)
         if cluster_volumes:
             notes.not_covered.append(message("the contents and rollback of cluster volumes (only names are compared)"))
@@ -521,8 +522,6 @@ def _note_end_of_restore(results: UpgradeResults) -> None:
 
 def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults) -> None:
     """Test interruptions and each step's rollbacks, and stop at the first failure. The outcomes go into `results`."""
-    installer = rollback_tester.installer
-    installer.cluster.on_each(partial(holds.release_holds, installer), installer.cluster.machines)  # to upgrade again
     # Downgrades can repeat a mix of versions. Test each mix once, at its last step, and skip the all-original one.
     last_step_by_engines = {}  # the key is the tuple of all nodes' versions
     for number, engine_by_node in engine_history.items():

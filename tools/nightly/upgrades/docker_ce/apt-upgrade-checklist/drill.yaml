@@ -5,7 +5,6 @@ lab:
   managers: 1
   workers: 1
   nodes: {manager1: {hostname: swarm-m1}, worker1: {hostname: swarm-w1}}
-client: {packages: [ansible-core]}
 carry: [patch.sh]
 data: {volumes: [uploads]}
 probes: [{http: "http://{node}:8080/"}]

@@ -22,6 +22,8 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError
 _DISABLE_IMAGE_LOADER = "systemctl disable --now --quiet swarmdrill-workload.service"
 _REPAIRING_WATCHER = "free-networks"
 _IMAGE_POLL_SECONDS = 2
+REBOOT_FLAG = "/var/run/reboot-required"  # in memory, so a reboot removes it
+_ASK_FOR_REBOOT = f"echo '*** System restart required ***' > {REBOOT_FLAG}; echo linux-base > {REBOOT_FLAG}.pkgs"
 
 
 def offer_packages(installer: DockerInstaller, original: str, target: str) -> None:
@@ -41,6 +43,16 @@ def offer_packages(installer: DockerInstaller, original: str, target: str) -> No
         installer.stage_packages(cluster.machines, original)
         builds = (releases.find_release(installer.build_of(name)) for name in (original, target))
         provide_mirror(installer.context.roles, *builds)
+
+
+def ask_for_reboots(cluster: Cluster) -> list[str]:
+    """Create the file by which Ubuntu asks for a reboot, and return those machines.
+
+    The last of several does not get it, so that a procedure that looks for the file takes both branches.
+    """
+    machines = cluster.machines[:-1] or cluster.machines
+    cluster.on_each(lambda machine: machine.shell.quietly(_ASK_FOR_REBOOT), machines)
+    return [machine.name for machine in machines]
 
 
 def leave_to_procedure(cluster: Cluster, machines: Sequence[Machine]) -> None:

@@ -19,7 +19,7 @@ from swarmdrill._internal.commands.upgrade.procedure import end_state
 from swarmdrill._internal.commands.upgrade.procedure.driver import Driver, Turn
 from swarmdrill._internal.commands.upgrade.procedure.failed_steps import blame_failed_step
 from swarmdrill._internal.commands.upgrade.procedure.missing_packages import unless_package_was_missing
-from swarmdrill._internal.commands.upgrade.procedure.nodes import left_to_procedure
+from swarmdrill._internal.commands.upgrade.procedure.nodes import ask_for_reboots, left_to_procedure
 from swarmdrill._internal.commands.upgrade.procedure.quorum import EngineTimeline, ManagementHistory
 from swarmdrill._internal.commands.upgrade.task_moves import TaskMoves
 from swarmdrill._internal.commands.upgrade.watch import Sighting, SwarmWatch
@@ -54,6 +54,8 @@ class ProcedureStage:
         timeline = EngineTimeline()
         driver = Driver(self.installer, self.watch, timeline, notes.commands, self._describe_left_data)
         self.watch.on_sighting = self._note_left_data
+        if not self.is_rollback:
+            notes.reboot_required = ask_for_reboots(context.cluster)
         without_probe = context.probe_deployment.removed(context.cluster, keeps_load_server=True)
         with without_probe, left_to_procedure(self.installer):
             run_steps = driver.roll_back if self.is_rollback else driver.run
@@ -61,7 +63,7 @@ class ProcedureStage:
         notes.step_starts += [turn.began for turn in driver.turns]
         first, last = driver.turns[0], driver.turns[-1]
         notes.procedure_seconds = round(last.ended - first.began, 1)
-        self._rebooted = list_rebooted(context.cluster)
+        self._rebooted = notes.rebooted = list_rebooted(context.cluster)
         notes.not_covered += self._describe_untested_boot()
         self.watch.look()
         for machine, log in log_mark.read_all().items():
@@ -92,6 +94,8 @@ class ProcedureStage:
         section = context.spec.upgrade
         if not (self._rebooted or section.reboot or section.steps):
             yield message("rebooting nodes (upgrade.reboot)")
+        elif not (self._rebooted or section.reboot):
+            yield message("rebooting nodes (your steps rebooted none)")
         elif not context.cluster.hypervisor.is_available:
             yield message("a new kernel, and the boot of a real host (a container node keeps this host's kernel)")
 

@@ -46,6 +46,8 @@ def procedure_lines(outcome: UpgradeOutcome) -> Iterator[str]:
         yield from _number([as_markdown(step_title(step), outcome.hosts) for step in outcome.steps])
         return
     items = [_format_backup(procedure, outcome)]
+    if outcome.package_backup and not _has_own_downgrade(procedure, outcome):
+        items.append(_format_package_backup(outcome))
     if procedure.steps:
         items += [_format_command(command, outcome) for command in procedure.steps]
     else:
@@ -65,6 +67,21 @@ def procedure_lines(outcome: UpgradeOutcome) -> Iterator[str]:
             seconds=seconds,
         )
         yield from ("", as_markdown(text))
+    if reboots := [*_describe_reboots(outcome)]:
+        yield from ("", " ".join(as_markdown(text, outcome.hosts) for text in reboots))
+
+
+def _describe_reboots(outcome: UpgradeOutcome) -> Iterator[Message]:
+    if outcome.rebooted is None:
+        return
+    if outcome.rebooted:
+        yield message("The procedure rebooted {machines:,}.", machines=outcome.rebooted)
+    else:
+        yield message("The procedure rebooted no node.")
+    if outcome.reboot_required:
+        yield message(
+            "The lab had created `/var/run/reboot-required` on {machines:,}.", machines=outcome.reboot_required
+        )
 
 
 def _format_final_check(version: str) -> str:
@@ -77,10 +94,34 @@ def _format_final_check(version: str) -> str:
 
 
 def _format_backup(procedure: Procedure, outcome: UpgradeOutcome) -> str:
-    if not procedure.restore:
-        return localized(message("Back up your data, and the `swarm` directory in each manager's data root."))
-    commands = [_format_command(command, outcome) for command in procedure.backup]
-    return _with_steps(message("Take the backup:"), commands)
+    if procedure.restore:
+        commands = [_format_command(command, outcome) for command in procedure.backup]
+        return _with_steps(message("Take the backup:"), commands)
+    if not outcome.state_backup:  # the rehearsal ended before it, or an earlier version did not store it
+        text = message(
+            "Back up your data, and the `swarm` directory in each manager's data root (docs/maintenance-backup.md)."
+        )
+        return as_markdown(text)
+    title = message(
+        "Back up your data (docs/choose-a-backup.md). Then, as root, copy the managers' state for the rollback. This "
+        "freezes Docker during the copy, and stops no task. If `docker info` shows another root directory, use that "
+        "here and in the rollback."
+    )
+    return _with_steps(title, [_format_command(command, outcome) for command in outcome.state_backup])
+
+
+def _has_own_downgrade(procedure: Procedure, outcome: UpgradeOutcome) -> bool:
+    """Whether the operator's rollback takes the place of the lab's in this ticket."""
+    downgrade = _select_last_rollbacks(outcome).get(RollbackMethod.ENGINES)
+    return downgrade.is_own if downgrade else bool(procedure.rollback)
+
+
+def _format_package_backup(outcome: UpgradeOutcome) -> str:
+    title = message(
+        "As root, save the installed packages for the rollback, and go on only if every node prints `Saved.` If apt no "
+        "longer offers a package, build it in that directory with `dpkg-repack NAME`, and repeat this step."
+    )
+    return _with_steps(title, [_format_command(command, outcome) for command in outcome.package_backup])
 
 
 def _format_turns(procedure: Procedure, outcome: UpgradeOutcome) -> str:
@@ -128,7 +169,7 @@ def _name_nodes(step: UpgradeStep, outcome: UpgradeOutcome) -> Message:
 
 def rollback_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     """Yield the rollback from the last step, with the time that each way took from its start."""
-    results = {result.way: result for result in outcome.way_back if result.after == len(outcome.steps)}
+    results = _select_last_rollbacks(outcome)
     items = []
     if downgrade := results.get(RollbackMethod.ENGINES):
         items.append(_with_result(_format_downgrade(downgrade, outcome), downgrade, outcome))
@@ -138,6 +179,10 @@ def rollback_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     has_earlier_steps = len(outcome.steps) > 1 and any(result.after < len(outcome.steps) for result in outcome.way_back)
     if (has_earlier_steps or outcome.point_of_no_return is not None) and (summary := rollback_summary(outcome)):
         yield from ("", as_markdown(summary, outcome.hosts))
+
+
+def _select_last_rollbacks(outcome: UpgradeOutcome) -> dict[RollbackMethod, RollbackResult]:
+    return {result.way: result for result in outcome.way_back if result.after == len(outcome.steps)}
 
 
 def _format_downgrade(result: RollbackResult, outcome: UpgradeOutcome) -> str:
@@ -156,8 +201,13 @@ def _format_downgrade(result: RollbackResult, outcome: UpgradeOutcome) -> str:
     if not result.commands:  # an earlier version did not store them
         text = message("Go back to Docker {version} on all nodes at once. No commands were recorded.", version=version)
         return as_markdown(text)
-    commands = [_format_command(command, outcome) for command in result.commands]
-    return _with_steps(message("Roll back to Docker {version}:", version=version), commands)
+    title = message("Roll back to Docker {version}:", version=version)
+    if outcome.package_backup:
+        title = message(
+            "As root, put the upgraded nodes back on their saved packages. The first step stops nothing. Go on only if "
+            "every node prints `Ready.`"
+        )
+    return _with_steps(title, [_format_command(command, outcome) for command in result.commands])
 
 
 def _format_restore(result: RollbackResult, outcome: UpgradeOutcome) -> str:
@@ -168,6 +218,11 @@ def _format_restore(result: RollbackResult, outcome: UpgradeOutcome) -> str:
         return _with_steps(title, [_format_command(command, outcome) for command in outcome.procedure.restore])
     if result.commands:
         title = message("If that is not enough, restore the backup. Use the path of your own copy of `swarm`:")
+        if outcome.state_backup:
+            title = message(
+                "If that is not enough, restore the managers' state, as root. The first step stops nothing. Go on only "
+                "if every manager prints `Ready.`"
+            )
         return _with_steps(title, [_format_command(command, outcome) for command in result.commands])
     how = message("Stop Docker on all managers, replace each one's `swarm` directory with its copy, and start Docker.")
     return f"{as_markdown(title)} {localized(how)}"

@@ -5,15 +5,22 @@ stacks: [{name: swarmdrill, file: probe.yaml}]
 lab: {network: isolated}
 # The copy holds the user's secrets, so it stays on the node. The data root survives a node's replacement.
 # Docker is frozen for a moment instead of being stopped, which would restart or move the tasks.
+# The ticket shows these steps, and operators paste them. So each is one command, which ends at its first error.
 backup:
   - name: copy the swarm's state
     run: |
-      trap 'kill -CONT $(cat /run/docker.pid)' EXIT
-      kill -STOP $(cat /run/docker.pid)
-      cd "$(data-root)" && rm -rf swarm-backup && cp -a swarm swarm-backup
+      bash -ec '
+        cd "$(data-root)"
+        rm -rf swarm-backup.new
+        dockerd=$(cat /run/docker.pid)
+        (trap "kill -CONT $dockerd" EXIT; kill -STOP $dockerd; cp -a swarm swarm-backup.new)
+        rm -rf swarm-backup; mv swarm-backup.new swarm-backup
+      '
 restore:
+  - name: find the backup
+    run: test -d "$(data-root)/swarm-backup" && echo Ready.
   - name: stop Docker
-    run: systemctl stop docker.socket docker
+    run: test -d "$(data-root)/swarm-backup" && systemctl stop docker.socket docker
   - name: put back the swarm's state
     run: cd "$(data-root)" && test -d swarm-backup && rm -rf swarm && cp -a swarm-backup swarm
 probes:
