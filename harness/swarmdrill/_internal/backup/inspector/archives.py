@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from compression import zstd
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
-from io import BufferedReader, BytesIO
+from io import BufferedReader, BytesIO, FileIO
 from pathlib import Path, PurePosixPath
 from typing import Any, BinaryIO
 
@@ -78,13 +78,22 @@ _OPENERS_BY_MAGIC: Mapping[bytes, Callable[[BinaryIO], AbstractContextManager[An
     # A skippable frame, with which pzstd starts.
     **{bytes([first]) + b"\x2a\x4d\x18": _open_zstandard for first in range(0x50, 0x60)},
 }
+_COMPRESSION_MAGICS = tuple(_OPENERS_BY_MAGIC)
+_HEAD_BUFFER_BYTES = 4096
+
+
+def open_for_head(path: Path) -> BufferedReader:
+    """Open a file of which only the start is needed. The default buffer would read 128 KiB of every upload."""
+    return BufferedReader(FileIO(path), _HEAD_BUFFER_BYTES)
 
 
 def open_decompressed(file: BufferedReader) -> AbstractContextManager[Any]:
     """Return a stream of the file's contents, decompressed if they start with the mark of a known compression."""
     beginning = file.peek(tarfile.BLOCKSIZE)
+    if not beginning.startswith(_COMPRESSION_MAGICS):
+        return nullcontext(file)
     openers = (opener for magic, opener in _OPENERS_BY_MAGIC.items() if beginning.startswith(magic))
-    return next(openers, nullcontext)(file)
+    return next(openers)(file)
 
 
 def read_into_memory(stream: BinaryIO) -> bytes:
@@ -148,8 +157,10 @@ def has_definite_archive_name(path: Path) -> bool:
 
 def looks_like_archive(path: Path, file: BufferedReader) -> bool:
     """Return whether the file starts like a tar, compressed or zip file. Zipped programs and documents do not count."""
-    is_program_or_document = path.suffix.lower() in _ZIPPED_PROGRAM_SUFFIXES | _ZIPPED_DOCUMENT_SUFFIXES
-    return starts_like_archive(file) or (file.peek(4).startswith(_ZIP_MAGICS) and not is_program_or_document)
+    if starts_like_archive(file):
+        return True
+    is_zip = file.peek(4).startswith(_ZIP_MAGICS)
+    return is_zip and path.suffix.lower() not in _ZIPPED_PROGRAM_SUFFIXES | _ZIPPED_DOCUMENT_SUFFIXES
 
 
 def is_readable_archive(path: Path) -> bool:
@@ -161,7 +172,7 @@ def is_readable_archive(path: Path) -> bool:
 def starts_like_archive(file: BufferedReader) -> bool:
     """Whether a stream starts like a tar or compressed file. Its position is not changed."""
     beginning = file.peek(tarfile.BLOCKSIZE)[: tarfile.BLOCKSIZE]
-    return any(beginning.startswith(magic) for magic in _OPENERS_BY_MAGIC) or _is_tar_header(beginning)
+    return beginning.startswith(_COMPRESSION_MAGICS) or _is_tar_header(beginning)
 
 
 def _is_tar_header(first_bytes: bytes) -> bool:

@@ -6,6 +6,7 @@ in dates, weekdays or rotation numbers form a series, of which only the last run
 
 import math
 import os
+import stat
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -132,8 +133,9 @@ def _list_candidates(top: Path, exclusions: Exclusions) -> Iterator[_Candidate]:
 
 def _as_archive(path: Path, exclusions: Exclusions) -> Iterator[_Candidate]:
     with suppress(OSError):  # copying the backup into the lab reports it
-        if path.is_file() and (status := path.stat()).st_size:
-            with path.open("rb") as file:
+        status = path.stat()
+        if stat.S_ISREG(status.st_mode) and status.st_size:
+            with archives.open_for_head(path) as file:
                 is_archive = archives.looks_like_archive(path, file)
             if is_archive and not exclusions.matches(path):
                 yield _Candidate(path, status.st_mtime)

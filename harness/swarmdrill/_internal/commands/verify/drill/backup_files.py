@@ -7,7 +7,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 
 from swarmdrill._internal.backup.inspector.source import Exclusions
 from swarmdrill._internal.base.messages import Message, message
@@ -77,16 +77,18 @@ def list_files(parts: Sequence[BackupPart], exclusions: Exclusions) -> list[Back
     future_limit = time.time() + CLOCK_SKEW_SECONDS
     files = []
     for part in parts:
-        top = part.source.resolve()
+        top, parent = part.source.resolve(), part.source.parent
         for path, name, repository in _walk(part.source):
             try:
-                status = path.stat()  # a link has the time of its target
+                status = path.lstat()
+                if is_link := stat.S_ISLNK(status.st_mode):
+                    status = path.stat()  # a link has the time of its target
             except OSError:  # a dangling link, or a file that was just removed, which the copy into the lab reports
                 continue
-            if path.is_symlink() and not path.resolve().is_relative_to(top):
+            if is_link and not path.resolve().is_relative_to(top):
                 continue
             if stat.S_ISREG(status.st_mode) and status.st_mtime < future_limit:
-                is_excluded = exclusions.matches_below(part.source.parent, path)
+                is_excluded = exclusions.matches_below(parent, path)
                 is_empty = not status.st_size
                 files.append(BackupFile(part, path, name, status.st_mtime, is_excluded, repository, is_empty))
     return sorted(files, key=lambda file: (file.written, file.name), reverse=True)
@@ -104,14 +106,14 @@ def _walk(top: Path) -> Iterator[tuple[Path, str, Path | None]]:
             subdirectories.clear()
         elif is_borg or ("config" in names and _is_restic_repository(here)):
             subdirectories[:] = [name for name in subdirectories if name not in _REPOSITORY_CONTENT]
-        relative = PurePosixPath(here.relative_to(top))
+        prefix = "" if here == top else f"{here.relative_to(top).as_posix()}/"
         for name in names:
             repository = None
             if is_restic_run:
                 repository = here.parent
             elif is_borg and _BORG_INDEX.fullmatch(name):
                 repository = here
-            yield here / name, str(relative / name), repository
+            yield here / name, prefix + name, repository
 
 
 def _is_restic_repository(directory: Path) -> bool:

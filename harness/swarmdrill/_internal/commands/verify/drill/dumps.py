@@ -13,7 +13,12 @@ from io import BufferedReader
 from itertools import chain
 from pathlib import Path
 
-from swarmdrill._internal.backup.inspector.archives import ARCHIVE_ERRORS, InnerArchive, open_decompressed
+from swarmdrill._internal.backup.inspector.archives import (
+    ARCHIVE_ERRORS,
+    InnerArchive,
+    open_decompressed,
+    open_for_head,
+)
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.reasons import Cause, Reason
 
@@ -50,13 +55,19 @@ def starts_like_dump(file: BufferedReader) -> bool:
         return _find_markers(b"\n" + stream.read(_HEAD_BYTES)) is not None
 
 
+def is_dump_or_empty(path: Path) -> bool:
+    """Whether a file starts like an SQL dump, or has no content once it is decompressed."""
+    head = _read_head(path)
+    return head is not None and (not head or _find_markers(b"\n" + head) is not None)
+
+
 def is_empty(path: Path) -> bool:
     """Whether a file has no content once it is decompressed."""
     return _read_head(path) == b""
 
 
 def _read_head(path: Path) -> bytes | None:
-    with suppress(OSError, *ARCHIVE_ERRORS), path.open("rb") as file, open_decompressed(file) as stream:
+    with suppress(OSError, *ARCHIVE_ERRORS), open_for_head(path) as file, open_decompressed(file) as stream:
         return bytes(stream.read(_HEAD_BYTES))
     return None
 

@@ -27,15 +27,19 @@ class UnnamedFiles:
     """The dumps and the encrypted files among `groups`. A file is old if it was written before `oldest_allowed`."""
 
     def __init__(self, groups: Sequence[FileGroup], oldest_allowed: float) -> None:
+        self._oldest_allowed = oldest_allowed
         self._recent: list[FileGroup] = []
         self._old: list[FileGroup] = []
         for position, group in enumerate(groups):
             watched = FileGroup(group.pattern, group.files[:_WATCHED_PER_GROUP])
-            if group.newest.written >= oldest_allowed:
-                if watched.is_dump or dumps.is_empty(group.newest.path):
+            if not self._is_old(group):
+                if dumps.is_dump_or_empty(group.newest.path):
                     self._recent.append(watched)
             elif position < MAX_GROUPS and (watched.is_dump or watched.is_sealed):
                 self._old.append(watched)
+
+    def _is_old(self, group: FileGroup) -> bool:
+        return group.newest.written < self._oldest_allowed
 
     @property
     def watched_files(self) -> list[BackupFile]:
@@ -47,7 +51,7 @@ class UnnamedFiles:
         for group in (*self._recent, *self._old):
             opened = trace.select_opened(group.files)
             is_chosen = len(opened) < len(group.files)
-            may_be_loaded = bool(opened) and (is_chosen or group in self._recent)
+            may_be_loaded = bool(opened) and (is_chosen or not self._is_old(group))
             if may_be_loaded and is_unfinished(group.files[group.files.index(opened[0]) :]):
                 report.failures.append(dumps.report_unfinished_dump(_describe_file(opened[0])))
                 report.suggestions.append(message("Look at the unfinished dump {file}.", file=opened[0].path))
@@ -69,9 +73,9 @@ class UnnamedFiles:
             is_chosen = len(opened) < len(group.files)  # it took one night of several, so it did not just fetch them
             if group.is_dump and is_chosen and opened[0].written < oldest_dump:
                 report.add(_ask_for_pattern(group, opened[0], "DATABASE"))
-            elif group in self._old and group.is_sealed and is_state_unknown:
+            elif self._is_old(group) and group.is_sealed and is_state_unknown:
                 report.add(_ask_for_pattern(group, opened[0], SWARM_STATE))
-            elif group in self._old:
+            elif self._is_old(group):
                 others.append(opened[0])
         if others:
             report.notes.append(_describe_others(others))
