@@ -85,12 +85,13 @@ STOP_CLIENTS_FIRST = r"""
             ssh manager1 docker service create -q --no-resolve-image --name $1 --constraint node.hostname==$2 $3 \
                 --stop-signal TERM --entrypoint sh nginx -c "${script@Q}"
         }
-        times() { ssh $2 "docker logs \$(docker ps -aqf label=com.docker.swarm.service.name=$1 | tail -n 1)"; }
+        follow() { ssh -n $2 "docker logs -f \$(docker ps -qf label=com.docker.swarm.service.name=$1)" > /tmp/$1.log; }
         create jobs manager1 & create uploads worker1 --mount=src=uploads,dst=/d &
         create store worker1 --mount=src=store,dst=/d; wait
         echo 'STOP_LAST+=(store)' >> backup.conf
-        ./backup.sh
-        { times jobs manager1; times uploads worker1; times store worker1; } | tee /tmp/times
+        follow jobs manager1 & follow uploads worker1 & follow store worker1 &
+        ./backup.sh; wait
+        cat /tmp/{jobs,uploads,store}.log | tee /tmp/times
         [ "$(wc -l < /tmp/times)" = 6 ]; sort -nc /tmp/times
     """
 # Each service is updated once. After the backup, Swarm or the printed command must return it to its first version.
