@@ -60,6 +60,16 @@ def test_rotation_goes_on_over_missed_nights_but_not_without_new_tables():
     assert judge([*ACCEPTED_ROTATION, *[chunks(4, 1)] * 3, chunks(7)]) == ".Va.VVV."
 
 
+def test_rotation_may_go_on_over_idle_days_once_that_is_accepted():
+    def weekdays(first, *without):
+        return chunks(first, 10, [*without, *(day for day in range(200) if day % 7 > 4)])
+
+    first_week = [weekdays(0), weekdays(1), ACCEPT, weekdays(2), weekdays(3), ACCEPT, weekdays(4), ACCEPT]
+    assert judge([*first_week, *map(weekdays, range(5, 100))]) == ".Va.VaVa" + "." * 95
+    no_new_tables = [weekdays(first, *range(17, 30)) for first in range(5, 12)]
+    assert judge([*first_week, *no_new_tables]) == ".Va.VaVa.....VV"  # once fewer than six are left
+
+
 def test_acceptance_is_for_one_family():
     def both(first_chunk, first_month):
         rows = {name: part.rows for name, part in chunks(first_chunk).parts.items()}
@@ -88,6 +98,8 @@ def test_monthly_job_may_drop_a_longer_month():
         ("log_dec_2026", "log_jan_2027"),
         ("log_2027_march", "log_2027_april"),
         ("logs_202612.events", "logs_202701.events"),
+        ("log_p2027_01_05_1900", "log_p2027_01_05_2000"),
+        ("log_p2027_01_05_2000", "log_p2027_01_05_2100"),
         ("log_p9", "log_p10"),
         ("_hyper_1_1999_chunk", "_hyper_1_2000_chunk"),
         ("_hyper_12_2026_chunk", "_hyper_12_2027_chunk"),

@@ -14,7 +14,9 @@ _MONTH_NAME = re.compile(
 # Such as 2027_01_05, 20270105, y2027m01 or 2027_q1, and any numbers that follow closely.
 _YEAR_FIRST = re.compile(r"(?<!\d)20\d\d(?:\d\d){0,5}(?!\d)(?:[-_]?[A-Za-z]?\d+)*")
 # Such as 01_2027 or 05_01_2027, at the end of a name: `_hyper_12_2027_chunk` has no date.
-_YEAR_LAST = re.compile(r"(?<!\d)(?:[0-3]\d[-_])?(?:0[1-9]|1[0-2])[-_]20\d\d(?![-_]?\w)")
+# One that follows a year is a time of day, as in 2027_01_05_2000.
+_NOT_AFTER_YEAR = r"(?<!20\d\d[-_])(?<!20\d\d[-_]\d\d[-_])"
+_YEAR_LAST = re.compile(_NOT_AFTER_YEAR + r"(?<!\d)(?:[0-3]\d[-_])?(?:0[1-9]|1[0-2])[-_]20\d\d(?![-_]?\w)")
 # A number in the name of a schema or a database is usually a tenant's, so only one in the table's own name counts.
 _LAST_NUMBER = re.compile(r"\d+(?=[^\d.]*$)")
 

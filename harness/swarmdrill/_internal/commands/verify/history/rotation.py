@@ -17,10 +17,14 @@ _TABLES_PER_SPARE = 7  # a monthly job that has dropped 28 daily tables may drop
 
 @dataclass
 class _Rotation:
-    """The fewest tables that an accepted rotation has left, and the most that one has taken."""
+    """The fewest tables that an accepted rotation has left, and the most that one has taken.
+
+    It `has_idle_days` if one took tables although no new one had come, as when a weekend's partitions stay empty.
+    """
 
     fewest_left: int
     most_gone: int
+    has_idle_days: bool = False
 
 
 def list_rotated(trusted: Sequence[Lesson], tonight: Night) -> set[str]:
@@ -50,11 +54,12 @@ def _is_usual_turn(history: Sequence[tuple[list[str], Standing]], members: list[
             rotation = rotation or _Rotation(len(after), len(gone))
             rotation.fewest_left = min(rotation.fewest_left, len(after))
             rotation.most_gone = max(rotation.most_gone, len(gone))
+            rotation.has_idle_days |= after[-1] in after_last_turn
         after_last_turn, last_gone = after, len(gone)
     before, _ = history[-1]
     gone = _list_gone(before, members)
     has_new_table = bool(members) and members[-1] not in after_last_turn
-    if not rotation or not has_new_table or not _are_oldest(gone, before):
+    if not rotation or not (has_new_table or rotation.has_idle_days) or not _are_oldest(gone, before):
         return False
     spare = min(last_gone, rotation.most_gone, rotation.fewest_left) // _TABLES_PER_SPARE
     return len(members) >= rotation.fewest_left - spare and len(gone) <= rotation.most_gone * nights + spare
