@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from fakes.night_series import ACCEPT, FIRST_NIGHT, contents, database, files, judge, table
@@ -87,6 +88,17 @@ class TestReport:
         assert "rotation" not in both.next_step
         assert "have vanished (tables: 1, rows: 200)" in both.describe()
         assert "rows: 0, before: 85" in both.describe()
+
+    @pytest.mark.parametrize(("rest", "now"), [({}, "vanished"), ({"log_3": 0}, "rows: 0")])
+    def test_table_that_came_and_went_while_a_report_was_open_is_named(self, rest, now):
+        first, rotated = database(log_1=200, log_2=210), database(log_2=210, log_3=900)
+        damaged = [database(log_2=210, **rest)]
+        comparison = compare([first], [rotated], damaged, damaged)
+        assert [*comparison.list_lost_parts(str)][1:] == [f"db: log_3: {now}, before: 900"]
+        assert "rotation" not in comparison.missing_proof[0].next_step
+
+    def test_tables_of_a_wrong_dump_need_not_stay(self):
+        assert judge([WHOLE, database(other=700), WHOLE]) == ".V."
 
     def test_ignore_is_advised_before_may_shrink(self):
         (missing,) = compare([WHOLE], [CLEANED]).missing_proof

@@ -7,7 +7,7 @@ import statistics
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, takewhile
 
 from swarmdrill._internal.commands.verify.history.lessons import Lesson, Night, Standing, list_lessons
 from swarmdrill._internal.commands.verify.history.ranges import TOLERATED_LOSS, Range, is_near_highest, learn_range
@@ -61,6 +61,11 @@ def find_anomalies(earlier: Sequence[Night], tonight: Night) -> Anomalies:
         losses.append(Loss("", whole.level, store.amount))
     if not losses and _has_lost_half(whole, store.amount, store):
         losses.append(Loss("", statistics.median(recent), store.amount))
+    if losses and last_usual.parts and store.parts is not None and store.has_tables:
+        named = {loss.part for loss in losses}
+        losses += [
+            loss for loss in _find_lost_newcomers(lessons, last_usual.parts, store.parts) if loss.part not in named
+        ]
     return Anomalies(recent, losses, find_standstill(lessons, tonight), last_usual)
 
 
@@ -106,6 +111,25 @@ def _find_table_losses(lessons: Sequence[Lesson], tonight: Night) -> Iterator[Lo
             yield Loss(name, last.rows, None)
         elif learned.has_lost_rows(rows):
             yield Loss(name, learned.level or last.rows, None if is_missing else rows)
+
+
+def _find_lost_newcomers(
+    lessons: Sequence[Lesson], known: Mapping[str, Part], tables: Mapping[str, Part]
+) -> Iterator[Loss]:
+    """Yield the tables that have come and gone while a report was open, because accepting it would cover them too.
+
+    They are no alarm by themselves, since a wrong dump may have brought them.
+    """
+    newcomers: dict[str, int] = {}
+    for lesson in takewhile(lambda lesson: lesson.standing is Standing.REPORTED, reversed(lessons)):
+        for name, part in (lesson.store.parts or {}).items():
+            if part.rows and not (name in known and known[name].rows):
+                newcomers.setdefault(name, part.rows)
+    for name, rows in newcomers.items():
+        if name not in tables:
+            yield Loss(name, rows, None)
+        elif not tables[name].rows and (name not in known or rows > TOLERATED_LOSS):
+            yield Loss(name, rows, 0)
 
 
 def _list_rows(table: str, lessons: Sequence[Lesson]) -> Iterator[tuple[Lesson, int]]:
