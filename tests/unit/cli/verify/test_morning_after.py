@@ -120,3 +120,14 @@ def test_saved_recording_gives_each_runs_verdict(job):
         (run,) = verify_replays.find_runs(Path("reports"))
         assert verify_replays.replay(run.recording) == run.expected
         assert run.expected["verdict"] == verdict
+
+
+def test_failed_run_accepts_nothing(job):
+    job.run()
+    ARCHIVE.write_text("other")
+    job.evidence = restored([Reason(Cause.DATA_EMPTY, message("empty"))])
+    assert job.run(ACCEPT) == FAILED
+    for page in ("verification.json", "verifications.html"):
+        assert "was accepted" not in Path("reports", page).read_text()
+    job.evidence = restored()
+    assert [job.run(), job.run(ACCEPT)] == [NOT_PROVEN, GOOD]

@@ -1,7 +1,7 @@
 """Reach the verdict of `verify --drill` from a recording and a policy, and from nothing else."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from swarmdrill._internal.base.messages import Message, from_stored_text, message
 from swarmdrill._internal.commands.verify.drill.recording import BackupPolicy, BackupRecording, Nights
@@ -79,6 +79,8 @@ def judge_backup(recording: BackupRecording, policy: BackupPolicy) -> Judgement:
         return BackupVerdict.from_findings(findings, () if file_failures else causes), causes
 
     verdict, unknown_causes = weigh_with(missing_proof)
+    if verdict is BackupVerdict.FAILED and policy.sizes.accepted:  # later runs ignore this one, so it accepts nothing
+        return judge_backup(recording, replace(policy, sizes=replace(policy.sizes, accepted=())))
     return Judgement(
         verdict,
         restore.findings,
