@@ -29,7 +29,7 @@ install_saved() {
 }
 install_saved --download-only"""
 # Downgrading containerd orphans running containers (docs/docker-behaviour.md), so Docker must stay stopped meanwhile.
-# With SYSTEMD_OFFLINE, systemctl ignores the packages' requests to start it (systemd's docs/ENVIRONMENT.md).
+# With SYSTEMD_OFFLINE, systemctl ignores the packages' requests to start it (systemd's ENVIRONMENT.md).
 _REPLACE = f"""start() {{
   systemctl daemon-reload; systemctl reset-failed "docker.*"
   systemctl restart containerd; systemctl start docker
