@@ -526,6 +526,7 @@ def test_ticket_gives_the_very_commands_that_the_lab_ran(rehearsal):
     assert [save, check, downgrade] == rehearsal.packages.pasted
     assert 'cd "/var/lib/docker"' in backup
     assert "mv swarm-backup.new swarm-backup" in backup
+    assert ticket.index("it will remove") < ticket.index("echo Installed.") < ticket.index("printed `Installed.`")
     assert 'cd "/var/lib/docker" && test -d swarm-backup && rm -rf swarm' in rehearsal.ticket
 
 

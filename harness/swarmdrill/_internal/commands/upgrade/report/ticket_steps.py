@@ -207,7 +207,16 @@ def _format_downgrade(result: RollbackResult, outcome: UpgradeOutcome) -> str:
             "As root, put the upgraded nodes back on their saved packages. The first step stops nothing. Go on only if "
             "every node prints `Ready.`"
         )
-    return _with_steps(title, [_format_command(command, outcome) for command in result.commands])
+    items = [_format_command(command, outcome) for command in result.commands]
+    if outcome.package_backup:
+        removals = message("If apt lists packages that it will remove, check that you can do without them.")
+        items.insert(1, as_markdown(removals))
+        check = message(
+            "Check that every node printed `Installed.`, and that `docker node ls` shows the earlier version. If apt "
+            "failed, Docker has started with whatever is installed: correct the error, and repeat these steps."
+        )
+        items.append(as_markdown(check))
+    return _with_steps(title, items)
 
 
 def _format_restore(result: RollbackResult, outcome: UpgradeOutcome) -> str:
