@@ -20,6 +20,12 @@ class TestLosses:
         whole = database(text=20000, user=200)
         assert judge([whole, database(text=6591), whole, database(text=6591, user=200)]) == ".V.S"
 
+    @pytest.mark.parametrize("store", [table, files])
+    @pytest.mark.parametrize(("cleaned", "later", "mark"), [(5000, 2000, "S"), (3300, 700, "S"), (5000, 4000, ".")])
+    def test_accepted_cleanup_does_not_cover_a_much_deeper_loss(self, store, cleaned, later, mark):
+        nights = [store(10_000), store(cleaned), ACCEPT, *[store(10_100)] * 3, store(later)]
+        assert judge(nights) == f".Sa...{mark}"
+
     def test_empty_table_may_vanish(self):
         assert judge([database(old=0)] * 3 + [database()] * 3) == "......"
 

@@ -12,6 +12,7 @@ TOLERATED_LOSS = 99  # rows or files
 _LEAST_KEPT_SHARE = 0.9  # of a part that has never shrunk
 _LEVEL_NIGHTS = 5  # a part's level is the median of so many nights, so that a short backlog does not set it
 _SHRINK_MARGIN = 2.5  # an exponent: a part that has kept 80 % before may keep 57 %
+_LEAST_KEPT_OF_DIP = 0.6  # this limits the margin of a deep dip: a part that has kept half before must keep 30 %
 _RECOVERY_TIME = timedelta(days=45)  # later growth is no recovery
 
 _NIGHTS_UNTIL_FILLED = 30  # a table that was empty at first, and has had rows for so long, must keep some
@@ -56,7 +57,7 @@ class Range:
     @property
     def least_share(self) -> float:
         """The share of its level that it must keep, by the deepest dip from which it has recovered."""
-        return float(self._deepest_recovered**_SHRINK_MARGIN)
+        return max(float(self._deepest_recovered**_SHRINK_MARGIN), self._deepest_recovered * _LEAST_KEPT_OF_DIP)
 
     def has_shrunk(self, amount: int, tolerated: float = TOLERATED_LOSS) -> bool:
         level = self.level
