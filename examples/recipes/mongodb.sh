@@ -6,13 +6,14 @@ dump() {
     password=${MONGO_PASSWORD:-$(variable MONGO_INITDB_ROOT_PASSWORD)}
     record_server /data/db/mongod.lock
     run() { docker exec -i "$task" "$@" ${user:+"--username=$user"} <<< "$password"; }
-    mapfile -t connection < <(printf '%s\n' "$@" | grep -E '^(--(host|port|ssl|tls|authentication)|[^-])')
+    mapfile -t connection < <(printf '%s\n' "$@" | grep -E '^(--(host|port|uri|config|ssl|tls|authentication)|[^-])')
 
-    # Only a member of a replica set has this document, and a log of the writes that overlap the dump.
-    member=$(run mongodump --db=local --collection=system.replset --out=- "${connection[@]}" 2> /dev/null | wc -c) || member=0
-    if ((member)); then touch oplog; set -- --oplog "$@"; fi
-    before=$(count_writes) || true
+    # A member of a replica set logs the writes that overlap the dump. If the shell cannot tell, look for its settings.
+    before=$(count_writes) || member=$(run mongodump --authenticationDatabase=admin "${connection[@]}" \
+        --db=local --collection=system.replset --out=- 2> /dev/null | wc -c) || true
+    if [[ $before == writes=logged || ${member:-0} != 0 ]]; then touch oplog; set -- --oplog "$@"; fi
     run mongodump --archive "$@" | gzip > dump.gz
+    is_whole || doubt "prepare cannot load this dump. Give mongodump no option that compresses it or selects a part."
     after=$(count_writes) || true
     if [[ $before != "$after" ]]; then
         echo "The server was written to during the dump. Its collections may disagree, and a unique index may not build." >&2
@@ -22,16 +23,18 @@ dump() {
     save_files ! -path "$folder/*"
 }
 
-# Print how many documents the server has written, or 0 if the dump has its log.
+# Print how many documents the server has written, or `logged` if it is in a replica set.
 count_writes() {
     run sh -c 'exec "$(command -v mongosh || command -v mongo)" "$@"' sh admin --quiet "${connection[@]}" --eval "
         var server = db.serverStatus(), count = server.metrics.document;
-        print('writes=' + (server.repl && $member ? 0 : Number(count.inserted) + Number(count.updated) + Number(count.deleted)))
-    " 2> /dev/null | grep -oE 'writes=[0-9]+'
+        print('writes=' + (server.repl ? 'logged' : Number(count.inserted) + Number(count.updated) + Number(count.deleted)))
+    " 2> /dev/null | grep -oE 'writes=([0-9]+|logged)'
 }
 
+is_whole() { zgrep -aq 'system\.version' dump.gz; }
+
 load() {
-    zgrep -aq 'system\.version' dump.gz || fail "The dump is not an archive of a whole server."
+    is_whole || fail "The dump is not an archive of a whole server."
     start_server /data/db ': < /dev/tcp/127.0.0.1/27017'
     # It skips only a document whose _id it has loaded already, which a busy server's dump can hold twice.
     restore=(docker exec -i "$server" mongorestore --archive --bypassDocumentValidation)

@@ -551,6 +551,33 @@ def test_busy_replica_set_restores_with_every_index(serve, tmp_path):
     assert evaluate(service, "db.tokens.countDocuments({})") in (["49999"], ["50000"])
 
 
+def test_replica_set_with_a_login_is_dumped_with_its_log(build_images, tmp_path):
+    """The role `backup` cannot read the set's settings, and without a shell only those tell."""
+    build_images("build-mongo", "mongo")
+    start = """(umask 077; echo onlyForTests > /tmp/key); chown mongodb /tmp/key
+        exec docker-entrypoint.sh --replSet rs --keyFile /tmp/key"""
+    setup = """rs.initiate({_id: "rs", members: [{_id: 0, host: "127.0.0.1"}]});
+        db.createUser({user: "root", pwd: "x", roles: ["root"]}); db.auth("root", "x");
+        db.createUser({user: "saver", pwd: "x", roles: ["backup"]})"""
+    with volume_with() as name, ExitStack() as stack:
+        options = ("--detach", "--network=none", f"--name={name}", LABEL + name, f"--volume={name}:/data/db")
+        docker("run", *options, "cases/mongo:1", "sh", "-c", start)
+        stack.callback(docker, "rm", "--force", "--volumes", name)
+        docker("exec", name, "sh", "-c", f"until mongo admin --eval '{setup}'; do sleep 1; done")
+        succeed("mongodb", "backup", name, name, tmp_path / "saver", MONGO_USER="saver", MONGO_PASSWORD="x")
+        docker("exec", name, "rm", "/usr/local/bin/mongo")
+        succeed("mongodb", "backup", name, name, tmp_path / "no shell", MONGO_USER="root", MONGO_PASSWORD="x")
+        assert sorted(path.parent.name for path in tmp_path.glob("*/oplog")) == ["no shell", "saver"]
+        result = run("mongodb", "prepare", name, tmp_path / "saver")
+        assert result.returncode == 0, result.stdout
+
+
+def test_mongodb_dump_that_prepare_would_refuse_is_not_called_saved(serve, tmp_path):
+    service = serve(CASES["mongodb"])
+    (fault,) = doubt(*service.backup_command(tmp_path / "backup"), "--gzip")
+    assert "cannot load" in fault
+
+
 @pytest.mark.nightly
 def test_mongosh_tells_whether_the_server_was_written_to(serve, tmp_path):
     service = serve(replace(BUSY_MONGODB, image="mongosh", build=("build-mongo", "mongosh")))

@@ -51,10 +51,11 @@ services:
   web: {image: nginx, volumes: ["uploads:/uploads"]}
   db: {image: "postgres:17", volumes: ["rows:/var/lib/postgresql/data"]}
   queue: {image: redis, volumes: ["jobs:/data"]}
-volumes: {uploads: {}, rows: {}, jobs: {}}
+  broker: {image: rabbitmq, hostname: broker, volumes: ["mail:/var/lib/rabbitmq"]}
+volumes: {uploads: {}, rows: {}, jobs: {}, mail: {}}
 """)
     assert main(["init"]) == ExitStatus.GOOD
-    assert "\nSTOP_LAST=('*_db' '*_queue')\n" in Path("swarm-backup/backup.conf").read_text()
+    assert "\nSTOP_LAST=('*_broker' '*_db' '*_queue')\n" in Path("swarm-backup/backup.conf").read_text()
 
 
 def test_the_user_decides_about_writable_data_that_the_backup_skips(capsys):

@@ -14,6 +14,7 @@ from swarmdrill._internal.base.documents.text_file import decode
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.init.databases import find_servers
+from swarmdrill._internal.commands.init.server_checks import find_other_server
 from swarmdrill._internal.explain.scripts import read_code, to_code
 from swarmdrill._internal.preflight.needed_files import find_uncarried_files
 from swarmdrill._internal.request.carried_files import carried_path, list_entries
@@ -53,12 +54,14 @@ def recommended_procedure(
     Without `has_server`, the repository is a directory of the host that runs them, instead of one on an SFTP server.
     """
     texts = {f"{DIRECTORY}/{each.name}": each.read_text(encoding="utf-8") for each in _TEMPLATES.iterdir()}
+    services = list_services(stacks)
+    servers = [*find_servers(services), *filter(find_other_server, services)]
     # Production may deploy a stack under another name than the drill does.
-    databases = {f"*_{server.key}" for server in find_servers(list_services(stacks))}
+    stop_last = {f"*_{server.key}" for server in servers}
     settings = {
         "NODES": f"({shlex.join(nodes)})",
         "STACK_FILES": f"({shlex.join(stack_files)})",
-        "STOP_LAST": f"({shlex.join(sorted(databases))})",
+        "STOP_LAST": f"({shlex.join(sorted(stop_last))})",
         "RESTIC_REPOSITORY": f"sftp:backup@{_SERVER}:{_REPOSITORY}" if has_server else _REPOSITORY,
     }
     setting_line = re.compile(rf"(?m)^(?P<name>{'|'.join(settings)})=.*")
