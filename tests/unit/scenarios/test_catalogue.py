@@ -10,6 +10,7 @@ import pytest
 from fakes import ROOT
 from fakes.checkout import Checkout, copy_checkout
 from swarmdrill._internal.reports.results.names import current_name, former_names, scenario_id_of
+from swarmdrill._internal.reports.results.run_files import list_run_files, read_run_bytes
 from swarmdrill._internal.reports.results.store import COMMITTED_RUNS
 
 # Lists every scenario by id and case. Add new ones here. Removing one drops its evidence from every report.
@@ -110,7 +111,7 @@ def test_each_catalogue_problem_is_detected(checkout: Checkout) -> None:
 
 def stored_names() -> set[str]:
     """Return the scenario names in all stored runs, exactly as stored."""
-    runs = [json.loads(path.read_text(encoding="utf-8")) for path in COMMITTED_RUNS.glob("*.json")]
+    runs = [json.loads(read_run_bytes(path)) for path in list_run_files(COMMITTED_RUNS)]
     return {each["name"] for run in runs for each in run["scenarios"]}
 
 

@@ -100,6 +100,7 @@ def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] 
         targets=Targets(),
         strict=False,
         lab=LabSection(),
+        deploy=[],
         judge=SimpleNamespace(accept=(), ids="same"),
         data=Data(),
         carry=(),
