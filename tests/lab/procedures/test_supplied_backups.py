@@ -103,6 +103,9 @@ def test_the_example_keeps_the_settings_of_postgresql_18(node, tmp_path):
 
 
 @pytest.mark.skipif(not HAS_HISTORY, reason="this checkout lacks the earlier commits")
-@pytest.mark.parametrize(("commit", "case"), [(commit, case) for commit, _, case in EARLIER_VERSIONS])
+@pytest.mark.parametrize(
+    ("commit", "case"),
+    [pytest.param(commit, case, id=f"{commit}-{Path(path).name}") for commit, path, case in EARLIER_VERSIONS],
+)
 def test_a_backup_of_an_earlier_version_restores(node, commit, case):
     assert_passes(node, case, commit)
