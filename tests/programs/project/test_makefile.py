@@ -339,6 +339,7 @@ def run_ci(checkout: Path, after_tox: str = "", stages: str = "", **variables: s
     script(checkout / "bin" / "jq", "exit 1")
     script(checkout / "bin" / "shellcheck", "exit 1")
     script(checkout / "bin" / "sqlite3", "exit 1")
+    script(checkout / "bin" / "rsync", "exit 1")
     variables.setdefault("PATH", f"{checkout / 'bin'}:{os.environ['PATH']}")
     # `exec` keeps the shell's pid, so `after_tox` can signal .ci/run through $CI_PID.
     return run(checkout, "sh", "-c", f"CI_PID=$$ exec bash .ci/run {stages}", TMPDIR=str(checkout / "tmp"), **variables)

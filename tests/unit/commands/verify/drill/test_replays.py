@@ -17,3 +17,8 @@ def test_recording_gets_its_verdict(file, monkeypatch):
             patch.setattr(name, forbidden)
         replayed = verify_replays.replay(saved.recording)
     assert replayed == saved.expected
+
+
+def test_saved_recordings_cover_every_verdict():
+    verdicts = {replays.read(file).expected["verdict"] for file in verify_replays.REPLAYS.glob("*.json.gz")}
+    assert verdicts == {"good", "failed", "unknown"}

@@ -1,4 +1,4 @@
-"""What `--accept-size` covers, and what a report tells the user."""
+"""`--accept-size` covers only the reported changes, and a report names each of them."""
 
 from dataclasses import replace
 from datetime import timedelta

@@ -10,7 +10,7 @@ from pydantic import TypeAdapter
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.verify.drill.evidence import Evidence
-from swarmdrill._internal.commands.verify.drill.recording import ChainDamage, Nights, PassedRestore
+from swarmdrill._internal.commands.verify.drill.recording import Nights, PassedRestore
 from swarmdrill._internal.commands.verify.drill.report import DrillVerification, StoredFinding
 from swarmdrill._internal.commands.verify.drill.verdict import Judgement
 from swarmdrill._internal.commands.verify.history import store
@@ -47,7 +47,7 @@ class EarlierRuns:
             _as_past_run(result),
             dict(sorted(earlier.items(), key=lambda item: item[1].issued)),
             tuple(sorted(self._history.unverified.intersection(earlier))),
-            tuple(ChainDamage(problem.text, problem.time) for problem in self._history.problems),
+            tuple(self._history.problems),
         )
 
     def keep_restore(self, result: DrillVerification, judgement: Judgement, request: str) -> DrillVerification:

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
 
 from pydantic import TypeAdapter
 
@@ -12,17 +11,12 @@ from swarmdrill._internal.judge.policy import Policy
 from swarmdrill._internal.judge.proof import MissingProof
 from swarmdrill._internal.judge.recording import Checkpoint, Recording, StageFinding
 from swarmdrill._internal.judge.results import NotChecked
+from swarmdrill._internal.reports.result_chain import ChainProblem
 
 
 @dataclass(frozen=True)
 class BackupPolicy(Policy):
     sizes: SizeRules = field(default_factory=SizeRules)
-
-
-@dataclass(frozen=True)
-class ChainDamage:
-    text: Text
-    time: datetime
 
 
 @dataclass(frozen=True)
@@ -35,7 +29,7 @@ class Nights:
     tonight: PastRun
     earlier: Mapping[str, PastRun] = field(default_factory=dict)
     unverified: tuple[str, ...] = ()
-    damage: tuple[ChainDamage, ...] = ()
+    damage: tuple[ChainProblem, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from swarmdrill._internal.base.messages import Message, from_stored_text, message
+from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.drill.recording import BackupPolicy, BackupRecording, Nights
 from swarmdrill._internal.commands.verify.history.baseline import Comparison, compare_with_earlier
 from swarmdrill._internal.commands.verify.history.store import History
@@ -20,7 +20,6 @@ from swarmdrill._internal.judge.reasons import Cause, Reason, without_warnings
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.symptoms import Symptom
 from swarmdrill._internal.judge.weighing import weigh
-from swarmdrill._internal.reports.result_chain import ChainProblem
 
 
 @dataclass(frozen=True)
@@ -139,6 +138,5 @@ def _may_be_caused_by_lab(failure: Reason) -> bool:
 def _compare_nights(nights: Nights | None, policy: BackupPolicy) -> Comparison:
     if nights is None:
         return Comparison()
-    problems = [ChainProblem(from_stored_text(damage.text), damage.time) for damage in nights.damage]
-    history = History(nights.earlier, frozenset(nights.unverified), problems)
+    history = History(nights.earlier, frozenset(nights.unverified), [*nights.damage])
     return compare_with_earlier(nights.tonight, nights.earlier, policy.sizes, history)

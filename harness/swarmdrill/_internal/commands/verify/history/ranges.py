@@ -28,7 +28,7 @@ class _Dip(NamedTuple):
 
 
 class Range:
-    """What the nights so far show of an amount.
+    """Tracks the usual level of an amount, and the dips from which it has recovered.
 
     After a loss that was reported and not accepted, the range widens no further until a loss is accepted.
     So a fault that was caught once is caught whenever it returns.
